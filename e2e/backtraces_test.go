@@ -95,7 +95,7 @@ func testPastedCrash(t *testing.T, n *node, report string) {
 	report = regexp.MustCompile(` \(BuildId: \w+\)`).ReplaceAllString(report, "")
 	tab.do("paste", chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(n.url()+"/ui/find"), chromedp.WaitVisible("#text"), chromedp.SetValue("#text", report),
 		chromedp.Click(`//button[.="Find"]`), chromedp.WaitVisible("#stacks"))
-	if page := tab.text("main"); strings.Contains(page, "cart_total") || !strings.Contains(page, "Which build is it?") {
+	if page := tab.text("main"); strings.Contains(page, "cart_total") || !strings.Contains(page, "Which build crashed?") {
 		t.Errorf("the page guesses the build:\n%s", page)
 	}
 	tab.take("which-build.png")

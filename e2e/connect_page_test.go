@@ -40,7 +40,7 @@ func testPrintedSettings(t *testing.T, w *network, dir string) {
 	d.do("start a test", chromedp.Navigate(d.site+"/ui/connect/test"))
 	d.do("the browser's own connections do not count", chromedp.Reload(), chromedp.WaitVisible(`//p[contains(., "Waiting for a request")]`))
 	d.sh("DEBUGINFOD_URLS="+d.site+" "+listMain+" || true", "Download failed")
-	d.do("the test names the certificate", chromedp.WaitVisible(`//*[@id="test"]//strong[contains(., "refused the certificate")]`))
+	d.do("the test names the certificate", chromedp.WaitVisible(`//*[@id="test"]//strong[contains(., "rejected the certificate")]`))
 	d.look("connect-refused", evaluate[string](d.tab, "location.href"), "http://"+w.addr(3), axeCore(t))
 	d.debug("", "")
 	d.do("the test sees the debuggers", chromedp.WaitVisible("#test .message.good"))
@@ -89,7 +89,7 @@ func (d desk) logIn() {
 
 func (d desk) openCrash() {
 	d.do("read a core dump", chromedp.EmulateViewport(1360, 900), chromedp.Navigate(d.site+"/ui/find"), chromedp.SetUploadFiles("#file", []string{filepath.Join(d.dir, "core")}),
-		chromedp.Click(`//button[.="Read files"]`), chromedp.WaitVisible("#debugger"))
+		chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible("#debugger"))
 }
 
 // debug runs gdb and lldb with the settings of the open page, after the commands in prepare.

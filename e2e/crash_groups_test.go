@@ -91,8 +91,8 @@ func TestCrashGroups(t *testing.T) {
 
 	tab := browse(t)
 	files, _ := filepath.Glob(filepath.Join(dumps, "*"))
-	read := chromedp.Click(`//button[.="Read files"]`)
-	tab.look("crashes", n.url()+"/ui/crashes", "Drop dumps", axeCore(t))
+	read := chromedp.Click(`//button[.="Analyze"]`)
+	tab.look("crashes", n.url()+"/ui/crashes", "Drop crash dumps", axeCore(t))
 	tab.do("read the folder", chromedp.SetUploadFiles("#file", files), read, chromedp.WaitVisible("#groups"))
 	has(tab.text("main"), "6 crashes in 3 groups", "monday.tar.gz/cut.core", "1 other file skipped", "shop 2.2 ×2")
 	shown := evaluate[[]string](tab, `Array.from(document.querySelectorAll(".signature b"), (b) => b.textContent)`)

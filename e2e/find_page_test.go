@@ -38,7 +38,7 @@ func TestFindPage(t *testing.T) {
 	tab := browse(t)
 	n := e.nodes[0]
 	tab.do("read a core dump", chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(n.url()+"/ui/find"), chromedp.WaitVisible("#file"),
-		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Read files"]`), chromedp.WaitVisible("#modules table"))
+		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible("#modules table"))
 	page := tab.text("main")
 	setting := `export DEBUGINFOD_URLS="` + n.url() + " " + e.nodes[1].url()
 	for _, want := range []string{"SIGABRT", "libshop.so: no symbols.", "1 of 2 modules has no symbols here: libshop.so.", "Another build was pushed, but not this one.", "Push the files of the build that you debug.", setting} {

@@ -72,7 +72,7 @@ func TestFirstScreen(t *testing.T) {
 
 func dropOnFirstScreen(tab tab, n *node, core string) {
 	tab.do("drop the dump", prefer("light"), chromedp.EmulateViewport(1360, 800), chromedp.Navigate(n.url()+"/ui/crashes"), chromedp.WaitVisible("#file"),
-		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Read files"]`), chromedp.WaitVisible(".blamed mark"))
+		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible(".blamed mark"))
 	bottom := evaluate[float64](tab, `scrollY + document.querySelector(".blamed mark").getBoundingClientRect().bottom`)
 	if line := strings.TrimSpace(tab.text(".blamed mark")); line != "return prices.at(item);" || bottom > 800 {
 		tab.Errorf("the own line is %q, and ends after %.0f pixels", line, bottom)

@@ -234,7 +234,7 @@ func testRules(t *testing.T, tab tab, n *node) {
 		chromedp.WaitVisible(field("Rule 1", "days")+`[@value="14"]`))
 	tab.do("add a rule that keeps nothing", chromedp.SendKeys(field("New rule", "product"), "My Game"+kb.Enter), chromedp.WaitVisible("#error-2"))
 	tab.do("correct it", chromedp.Click(field("Rule 2", "forever")), chromedp.Click(`//button[.="Up"]`), chromedp.WaitVisible(`//button[.="Save these rules"]`))
-	tab.do("save", chromedp.Click(`//button[.="Save these rules"]`), chromedp.WaitVisible(`//p[.="The rules are saved."]`))
+	tab.do("save", chromedp.Click(`//button[.="Save these rules"]`), chromedp.WaitVisible(`//p[.="Saved the retention rules."]`))
 	if _, after, _ := strings.Cut(tab.text("#rules"), `product="My Game" forever`); !strings.Contains(after, "days=14") {
 		t.Errorf("want the rule for My Game first:\n%s", tab.text("#rules"))
 	}

@@ -92,8 +92,8 @@ func (u uploader) refused() {
 		files map[string]string
 		says  string
 	}{
-		{"empty folder", nil, "Choose a folder or files"},
-		{"no symbols", map[string]string{"readme.txt": "nothing"}, "None of the files is of use"},
+		{"empty folder", nil, "Choose files or a directory"},
+		{"no symbols", map[string]string{"readme.txt": "nothing"}, "None of the files can be used"},
 		{"name", map[string]string{"a:b.so.sym": breakpadText(9, "a:b.so")}, "a:b.so.sym"},
 	} {
 		u.choose("refused", tt.files)

@@ -18,13 +18,13 @@ func invalid(text string) *api.Error {
 func TestDeletionOffersUndo(t *testing.T) {
 	f := newFakeAPI(catalog.RolePusher, catalog.StateGood)
 	w := f.submit(pagePath+"/delete", "")
-	wantPage(t, w, 200, "The package is deleted.", `action="/ui/packages/undelete"`, `value="`+string(pageID)+`"`, ">Undo<")
+	wantPage(t, w, 200, "Deleted the package.", `action="/ui/packages/undelete"`, `value="`+string(pageID)+`"`, ">Undo<")
 	if c := w.Result().Cookies(); len(c) != 1 || c[0].MaxAge >= 0 {
 		t.Errorf("cookies of the page = %v, want the notice deleted", c)
 	}
 	ids := strings.TrimSpace(strings.Repeat(string(pageID)+" ", maxDelete)) // too many for a cookie
 	wantPage(t, f.submit("/ui/packages/delete?product=app", "packages="+ids), 200, `data-address="/ui/packages?product=app"`, "Deleted 200 packages.", `value="`+ids+`"`, "<h1>Packages")
-	wantPage(t, f.submit("/ui/packages/undelete", "next="+pagePath+"&packages="+string(pageID)), 200, "Brought 1 package back.", "Good.", "!>Undo<")
+	wantPage(t, f.submit("/ui/packages/undelete", "next="+pagePath+"&packages="+string(pageID)), 200, "Restored 1 package.", "Good.", "!>Undo<")
 
 	f.answers["POST /api/v1/packages/"+string(pageID)+"/delete"] = &api.Error{Status: http.StatusConflict, Code: api.CodeConflict, Message: "pinned"}
 	wantPage(t, f.submit("/ui/packages/delete?product=app", "packages="+string(pageID)), 200, "Deleted 0 packages. Skipped 1 package", "!>Undo<")
@@ -36,7 +36,7 @@ func TestErrorKeepsForm(t *testing.T) {
 	f.answers["POST /api/v1/cluster/retention"] = invalid("wanted a number")
 	f.answers["POST /api/v1/cluster/retention/preview"] = invalid("wanted a number")
 	f.answers["POST /api/v1/missing/ignore"] = invalid("no name")
-	wantPage(t, f.submit(pagePath+"/pin", "pin=1&reason=release"), 400, `role="alert"`, "The reason is", " open>", `value="release"`, "!: invalid", "!is pinned")
+	wantPage(t, f.submit(pagePath+"/pin", "pin=1&reason=release"), 400, `role="alert"`, "The reason is", " open>", `value="release"`, "!: invalid", "!Pinned the package")
 	wantPage(t, f.visit("GET", "/ui/retention?rules=days%3Dx"), 400, "Wanted a number.", "Rule 1", "days=x", "!Save these rules")
 	wantPage(t, f.visit("GET", "/ui/retention?product=app&branch=&last=&days=2w&used="), 400, "Wanted a number.", `value="app"`, `value="2w"`, "!Save these rules")
 	wantPage(t, f.submit("/ui/retention", "rules=days%3D7"), 400, "Wanted a number.", `name="days" value="7"`)

@@ -26,7 +26,7 @@ type auditView struct {
 
 // Kinds returns the choices for Show.
 func (auditView) Kinds() []tag {
-	return []tag{{"", "everything"}, {"changes", "changes, but no pushes"}, {"refused", "refused and failed requests"}}
+	return []tag{{"", "everything"}, {"changes", "changes other than pushes"}, {"refused", "rejected and failed requests"}}
 }
 
 // shows reports whether an entry is of the chosen kind.
@@ -58,7 +58,7 @@ func (u *UI) auditLog(r request) (*Page, error) {
 	if len(log.Entries) == api.MaxAudit {
 		v.Limit = api.MaxAudit
 	}
-	t := &Table{ID: "audit", Caption: "Audit log", Untitled: true, Empty: "No entry matches.",
+	t := &Table{ID: "audit", Caption: "Audit log", Untitled: true, Empty: "No matching entries.",
 		Columns: []string{"Who", "What", "Package", "Outcome", "Time", "Node"}, Minor: []string{"Node"}}
 	before, _ := time.Parse(time.RFC3339Nano, r.param("before"))
 	packageCell := u.packageCells(r)

@@ -19,9 +19,9 @@ func TestAuditPage(t *testing.T) {
 	page.Entries = append(page.Entries, audit.Entry{Time: at, Action: "POST /api/v1/packages/*/delete", Object: string(pageID), Outcome: audit.Done, Origin: catalog.Origin{User: "Ann" + evil}})
 	f.answers["GET /api/v1/cluster/audit"] = page
 	next := "/ui/audit?before=" + url.QueryEscape("2026-05-17T00:00:00.000000001Z")
-	wantPage(t, f.visit("GET", "/ui/audit"), 200, "n3 does not answer", "pushed a package", next, "!deleted a package")
+	wantPage(t, f.visit("GET", "/ui/audit"), 200, "n3 is not responding", "pushed a package", next, "!deleted a package")
 	for _, target := range []string{next, "/ui/audit?show=changes", "/ui/audit?text=ann+APP"} {
 		wantPage(t, f.visit("GET", target), 200, "Ann", "deleted a package", pagePath+`">app`, "!pushed a package")
 	}
-	wantPage(t, f.visit("GET", "/ui/audit?show=refused"), 200, "No entry matches.")
+	wantPage(t, f.visit("GET", "/ui/audit?show=refused"), 200, "No matching entries.")
 }

@@ -113,7 +113,7 @@ func (c Chart) Summary() string {
 		text += fmt.Sprintf(" %s %s,", render.Number(totals[i]), name)
 	}
 	if busiest.Name == "" {
-		return text + " on no day"
+		return text + " no activity"
 	}
 	return text + " most on " + busiest.Name
 }

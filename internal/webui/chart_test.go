@@ -31,7 +31,7 @@ func TestChart(t *testing.T) {
 	if strings.Contains(b.String(), "style=") {
 		t.Errorf("chart has inline styles, which the security policy forbids:\n%s", b.String())
 	}
-	if got := (Chart{Caption: "Verdicts", Series: []string{"good"}}).Summary(); got != "Verdicts: 0 good, on no day" {
+	if got := (Chart{Caption: "Verdicts", Series: []string{"good"}}).Summary(); got != "Verdicts: 0 good, no activity" {
 		t.Errorf("summary without days = %q", got)
 	}
 }

@@ -56,7 +56,7 @@ func (u *UI) cluster(r request) (*Page, error) {
 	v.Steps = nextSteps(st, down)
 	alarms := alarmTable(st)
 	if len(down) > 0 {
-		alarms.Empty = "There is no alarm yet. A node that stays dead without maintenance raises one."
+		alarms.Empty = "There are no alarms yet. One is raised if a node stays down outside a maintenance window."
 	}
 	tables := []*Table{nodeTable(st), alarms}
 	if len(st.Upstreams) > 0 {
@@ -73,9 +73,9 @@ func nextSteps(st api.ClusterStatus, down []api.NodeStatus) (steps []string) {
 			names = append(names, n.Name)
 		}
 		return []string{
-			"Start " + strings.Join(names, " or ") + ". Pushes continue as soon as most voters run. Nothing is lost as long as the disks are intact.",
-			"If the nodes already run, `symkeep cluster check` shows which nodes cannot reach each other.",
-			"If most disks are lost for good, `symkeep cluster recover --help` explains how to continue with the other nodes.",
+			"Start " + strings.Join(names, " or ") + ". Pushes resume as soon as a majority of the voting nodes is running. Nothing is lost as long as the disks are intact.",
+			"If the nodes are already running, `symkeep cluster check` shows which nodes cannot reach each other.",
+			"If most disks are permanently lost, `symkeep cluster recover --help` explains how to continue with the remaining nodes.",
 		}
 	}
 	for _, n := range down {
@@ -85,10 +85,10 @@ func nextSteps(st api.ClusterStatus, down []api.NodeStatus) (steps []string) {
 		}
 		steps = append(steps, fmt.Sprintf("Start %s, or restart it if its process hangs.", n.Name),
 			fmt.Sprintf("If the repair takes longer, run `symkeep cluster maintenance on %s --for 4h`.", n.Name),
-			fmt.Sprintf("If it will not come back, `symkeep cluster remove %s` prints the plan for its removal.", n.Name))
+			fmt.Sprintf("If it will not come back, `symkeep cluster remove %s` shows what removing it would do.", n.Name))
 	}
 	if len(steps) == 0 {
-		return []string{"Missing copies are made automatically. If this message stays, `symkeep cluster check` says what to do."}
+		return []string{"Missing replicas are re-created automatically. If this message persists, run `symkeep cluster check` for advice."}
 	}
 	return steps
 }
@@ -160,6 +160,6 @@ func nodeName(st api.ClusterStatus, id catalog.NodeID) string {
 
 // clearAlarms clears all alarms.
 func (u *UI) clearAlarms(r request) (outcome, error) {
-	o := outcome{Next: clusterPath, notice: notice{Text: "The alarms are cleared. An alarm returns if its cause is still there."}}
+	o := outcome{Next: clusterPath, notice: notice{Text: "Cleared all alarms. An alarm is raised again if the problem persists."}}
 	return o, u.api.ClearAlarms(r.Context(), api.AlarmRequest{})
 }

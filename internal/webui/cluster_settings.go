@@ -21,7 +21,7 @@ func (v clusterView) Presets() []catalog.Upstream {
 }
 
 func (u *UI) setAddress(r request) (outcome, error) {
-	o := outcome{Next: clusterPath, notice: notice{Text: "The address is saved."}}
+	o := outcome{Next: clusterPath, notice: notice{Text: "Saved the cluster URL."}}
 	if err := r.requireField("url"); err != nil {
 		return o, err
 	}
@@ -33,5 +33,5 @@ func (u *UI) setAddress(r request) (outcome, error) {
 func (u *UI) addUpstream(r request) (outcome, error) {
 	preset := catalog.Upstream{Name: r.param("name"), Never: r.list("never")}
 	_, err := u.api.AddUpstream(r.Context(), api.AddUpstreamRequest{Upstream: preset})
-	return outcome{Next: clusterPath, notice: notice{Text: "The upstream " + preset.Name + " is added."}}, err
+	return outcome{Next: clusterPath, notice: notice{Text: "Added the upstream " + preset.Name + "."}}, err
 }

@@ -26,13 +26,13 @@ type download struct {
 
 func (s server) download(programs []api.Program) download {
 	from := s.pushURL() + api.ProgramsPath
-	g := guide{ID: "program", Program: "Get the program", Where: "Run this on the build machine, in a folder of the PATH. It needs no token.",
+	g := guide{ID: "program", Program: "Download symkeep", Where: "Run this on the build machine, in a directory that is on the PATH. No token is required.",
 		Settings: []string{"curl " + s.ifOwn("--cacert ca.crt ") + "-fo symkeep " + from + "$(uname -s)-$(uname -m) && chmod +x symkeep"}}
 	if slices.ContainsFunc(programs, func(p api.Program) bool { return p.System == "windows-amd64" }) {
 		g.Settings = append(g.Settings, "curl.exe "+s.ifOwn("--cacert ca.crt --ssl-no-revoke ")+"-fo symkeep.exe "+from+"windows-amd64")
 	}
 	if isHTTPS(from) && !s.own {
-		g.Note = "If the cluster has made its own certificate, add --cacert ca.crt, and on Windows also --ssl-no-revoke."
+		g.Note = "If the cluster uses its self-signed certificate, add --cacert ca.crt, and on Windows also --ssl-no-revoke."
 	}
 	return download{programs, g}
 }
@@ -69,17 +69,17 @@ func (s server) builds() builds {
 		jenkins = "withCredentials([string(credentialsId: 'symkeep', variable: 'SYMKEEP_TOKEN')]) {\n  " + jenkins + "\n}"
 	}
 	return builds{Token: s.pushToken, HTTPS: isHTTPS(s.pushURL()), Guides: []guide{
-		{ID: "github", Program: "GitHub Actions", Where: "Add this step after the build." + ifToken(" Store the token as the secret SYMKEEP_TOKEN of the repository."),
+		{ID: "github", Program: "GitHub Actions", Where: "Add this step after the build." + ifToken(" Store the token in a repository secret named SYMKEEP_TOKEN."),
 			Settings: []string{"- run: " + push(`"$VERSION"`) + "\n  shell: bash\n  env:\n    VERSION: ${{ github.ref_type == 'tag' && github.ref_name || github.run_number }}" +
 				ifToken("\n    SYMKEEP_TOKEN: ${{ secrets.SYMKEEP_TOKEN }}")}},
-		{ID: "gitlab", Program: "GitLab CI", Where: "Add this line to the script of the job." + ifToken(" Store the token as the masked variable SYMKEEP_TOKEN of the project."),
+		{ID: "gitlab", Program: "GitLab CI", Where: "Add this line to the job's script." + ifToken(" Store the token in a masked project variable named SYMKEEP_TOKEN."),
 			Settings: []string{"- " + push(`"${CI_COMMIT_TAG:-$CI_PIPELINE_IID}"`)}},
-		{ID: "azure", Program: "Azure Pipelines", Where: "Add this step after the build." + ifToken(" Store the token as the secret variable SYMKEEP_TOKEN of the pipeline."),
+		{ID: "azure", Program: "Azure Pipelines", Where: "Add this step after the build." + ifToken(" Store the token in a secret pipeline variable named SYMKEEP_TOKEN."),
 			Settings: []string{"- bash: " + push(`"$BUILD_BUILDNUMBER"`) + ifToken("\n  env:\n    SYMKEEP_TOKEN: $(SYMKEEP_TOKEN)")}},
-		{ID: "jenkins", Program: "Jenkins", Where: "Add this to the steps of the stage." + ifToken(" Store the token as a secret text with the id symkeep."),
+		{ID: "jenkins", Program: "Jenkins", Where: "Add this to the steps of your build stage." + ifToken(" Store the token as a “Secret text” credential with the ID symkeep."),
 			Settings: []string{jenkins}},
-		{ID: "push", Program: "Command line", Where: "Push after the build, with your product, version and folder." + ifToken(" Log in once, with a token for the role pusher.") +
-			s.ifOwn(" Download ca.crt from the page Connect."),
+		{ID: "push", Program: "Command line", Where: "Run this after the build, using your own product name, version and output directory." + ifToken(" You only need to log in once, with a token that has the pusher role.") +
+			s.ifOwn(" Download ca.crt from the Connect page."),
 			Settings: shell},
 	}}
 }

@@ -28,8 +28,8 @@ func startTest(w http.ResponseWriter, r *http.Request) {
 
 // test lists the latest requests of the visitor's debugger, if the test is not too old.
 func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, error) {
-	t := &Table{ID: "requests", Caption: "Requests of your debugger", Columns: []string{"Time", "Answer", "Request", "Program", "Node"},
-		Empty: "No request has arrived yet."}
+	t := &Table{ID: "requests", Caption: "Requests from your debugger", Columns: []string{"Time", "Answer", "Request", "Program", "Node"},
+		Empty: "No requests have arrived yet."}
 	begin, err := strconv.ParseInt(started, 10, 64)
 	if err != nil || time.Since(time.Unix(begin, 0)) > maxTest {
 		return &connectTest{}, t, nil
@@ -67,9 +67,9 @@ func answerOf(q api.DebuggerRequest) Cell {
 	case http.StatusOK, http.StatusPartialContent, http.StatusNotModified, http.StatusFound:
 		c.Text, c.Mark = "served", "good"
 	case http.StatusNotFound:
-		c.Text, c.Mark = "not here", "warn"
+		c.Text, c.Mark = "not found", "warn"
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotAcceptable:
-		c.Text, c.Mark = "token missing or wrong", "bad"
+		c.Text, c.Mark = "missing or invalid token", "bad"
 	case 0:
 		c.Text, c.Mark = "connection reset", "bad"
 	default:

@@ -79,14 +79,14 @@ func (s server) preparation() preparation {
 
 // Trust returns the steps after which the programs of a machine accept the cluster's own certificate.
 func (preparation) Trust() guide {
-	return guide{ID: "trust", Program: "Trust the certificate", Where: "Run one of these commands in the folder with ca.crt: on Debian and Ubuntu, on Fedora, or on Windows.",
+	return guide{ID: "trust", Program: "Trust the certificate", Where: "In the directory that contains ca.crt, run the first command on Debian or Ubuntu, the second on Fedora, or the third on Windows.",
 		Settings: []string{
 			"sudo cp ca.crt /usr/local/share/ca-certificates/symkeep.crt && sudo update-ca-certificates",
 			"sudo cp ca.crt /etc/pki/ca-trust/source/anchors/symkeep.crt && sudo update-ca-trust",
 			"certutil -user -addstore Root ca.crt",
 		},
-		Note: "After this step, everybody who has the cluster key can pose as any site to your machine. It is safer if an operator gives the nodes " +
-			"a certificate that your machine trusts already, with --tls-cert."}
+		Note: "After this step, anyone with the cluster key can impersonate any website to your machine. It is safer to have an operator install " +
+			"a certificate that your machine already trusts, using --tls-cert."}
 }
 
 // sendAuthority sends ca.crt. It needs no login, because every HTTPS client gets the authority with the certificate.
@@ -95,7 +95,7 @@ func (u *UI) sendAuthority(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		u.fail(w, r, api.Identity{}, err)
 	case c.Authority == "":
-		http.Error(w, "This node does not use a certificate that the cluster has made.", http.StatusNotFound)
+		http.Error(w, "This node does not use the cluster's self-signed certificate.", http.StatusNotFound)
 	default:
 		w.Header().Set("Content-Type", "application/x-pem-file")
 		w.Header().Set("Content-Disposition", "attachment; filename=ca.crt")

@@ -22,11 +22,11 @@ func (s server) nuget() guide {
 	index := s.pushURL() + "/api/nuget/index.json"
 	source := " --source " + index + s.ifPushToken(` --api-key "$SYMKEEP_TOKEN"`)
 	g := guide{ID: "nuget", Program: "dotnet nuget push",
-		Where:    "Run one of these commands after the push to your feed. The first one sends the PDBs. The second one sends the DLLs, and the .snupkg beside the package.",
+		Where:    "Run one of these commands after pushing to your NuGet feed. The first uploads the PDBs. The second uploads the DLLs and the .snupkg file next to the package.",
 		Settings: []string{"dotnet nuget push App.1.0.0.snupkg" + source, "dotnet nuget push App.1.0.0.nupkg" + source},
-		Note:     "The product and the version are those of the NuGet package. If you have a .symbols.nupkg, name it in the first command."}
+		Note:     "The product and version are taken from the NuGet package. If you have a .symbols.nupkg file, pass it to the first command."}
 	if strings.HasPrefix(index, "http:") { // the SDKs 8 and 9 have no flag for this
-		g.Where += " To allow plain HTTP, save the third text as nuget.config in the folder of the packages, and run the command there."
+		g.Where += " To allow plain HTTP, save the third snippet as nuget.config in the directory that contains the packages, and run the command there."
 		g.Settings = append(g.Settings, `<configuration><packageSources><add key="symkeep" value="`+index+`" allowInsecureConnections="true" /></packageSources></configuration>`)
 	}
 	return g
@@ -39,32 +39,32 @@ func (s server) sentryToken() string {
 
 func (s server) sentry() guide {
 	return guide{ID: "sentry", Program: "sentry",
-		Where: "Run this command in the build, if it uses the successor of sentry-cli.",
+		Where: "Use this command if your build runs sentry, the successor to sentry-cli.",
 		Settings: []string{
 			s.sentryToken() + " SENTRY_URL=" + s.pushURL() +
 				" SENTRY_CUSTOM_HEADERS=X-Symkeep-Version:1.0 sentry debug-files upload --org any --project app --include-sources build/",
 		},
-		Note: "The project is the product. If the command times out with a large upload, run it again for the verdict."}
+		Note: "The project name becomes the product name. If the command times out on a large upload, run it again to get the verdict."}
 }
 
 func (s server) sentryCLI() guide {
 	return guide{ID: "sentry-cli", Program: "sentry-cli",
-		Where: "Run this command in the build. It waits for the verdict, also without --wait.",
+		Where: "Run this command in your build. It waits for the verdict even without --wait.",
 		Settings: []string{
 			s.sentryToken() + " sentry-cli --url " + s.pushURL() +
 				" --header X-Symkeep-Version:1.0 debug-files upload --org any --project app --include-sources build/",
 		},
-		Note: "The project is the product. Without the header, the uploads of one day count as one build."}
+		Note: "The project name becomes the product name. Without the header, all uploads on the same day count as one build."}
 }
 
 func (s server) symUpload() guide {
 	target := s.pushURL() + "/api/breakpad/app"
 	return guide{ID: "sym-upload", Program: "Breakpad sym_upload",
-		Where: "Run one of these commands for each file. The first one shows why a file has failed. The second one can send a version. The third one is for cmd.exe on Windows.",
+		Where: "Run one of these commands for each file. The first reports why a file failed validation, the second lets you set a version, and the third is for cmd.exe on Windows.",
 		Settings: []string{
 			"sym_upload -p sym-upload-v2 " + s.ifPushToken(`-k "$SYMKEEP_TOKEN" `) + "app.sym " + target,
 			`sym_upload -v 1.0 app.sym "` + target + s.ifPushToken("?key=$SYMKEEP_TOKEN") + `"`,
 			"symupload.exe -p app.exe " + target + " " + cmp.Or(s.ifPushToken("%SYMKEEP_TOKEN%"), "none"),
 		},
-		Note: "The URL ends in the product. Without a version, the uploads of one day count as one build."}
+		Note: "The last part of the URL is the product name. Without a version, all uploads on the same day count as one build."}
 }

@@ -107,7 +107,7 @@ func (u *UI) submitCrashes(w http.ResponseWriter, r *http.Request) {
 	switch unread := slices.Concat(all.Failed, all.Skipped); {
 	case err != nil:
 	case up.files == 0:
-		err = invalidFile("the form has no file: choose dumps, a folder or an archive")
+		err = invalidFile("no files were selected: choose crash dumps, a directory or an archive")
 	case up.files == 1 && (up.first.Stacks != nil || up.first.Find != nil):
 		up.first.Groups = nil
 		up.first, err = checkFound(up.name, up.first)
@@ -127,7 +127,7 @@ func invalidFile(text string) error {
 func (u *UI) readUpload(r *http.Request, up *crashUpload) error {
 	parts, err := r.MultipartReader()
 	if err != nil {
-		return badInput("the request has no form with files")
+		return badInput("the request is not a file upload form")
 	}
 	if _, err := u.api.Identity(r.Context()); err != nil {
 		return err
@@ -146,12 +146,12 @@ func (u *UI) readUpload(r *http.Request, up *crashUpload) error {
 		case part.FileName() == "":
 		case signature.IsRulesFile(pathOf(part)):
 			if up.files > 0 {
-				up.groups.Fail(pathOf(part), "the rules came after other files, and were not used: turn on JavaScript, which sends them first")
+				up.groups.Fail(pathOf(part), "the rules were ignored because they arrived after other files: enable JavaScript so that they are uploaded first")
 			} else if err := up.rules.Read(part); err != nil {
 				return invalidFile(pathOf(part) + ": " + err.Error())
 			}
 		case up.groups.Files() >= maxUploads:
-			up.groups.Fail(pathOf(part), "this page reads at most "+render.Count(maxUploads, "file")+", so the later ones are missing too: `symkeep symbolicate FOLDER` reads all")
+			up.groups.Fail(pathOf(part), "this page reads at most "+render.Count(maxUploads, "file")+", so this file and all later ones were skipped: use `symkeep symbolicate DIRECTORY` to read them all")
 			return nil
 		default:
 			if err := u.addUpload(r, up, part); err != nil {

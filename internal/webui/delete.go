@@ -44,9 +44,9 @@ func (u *UI) planDelete(r request) (*Page, error) {
 		ids[i] = string(id)
 	}
 	tables := []*Table{plannedTable(r, "packages", "Packages to delete", plan.Listed, len(ids))}
-	tables[0].Empty = "No package would be deleted."
+	tables[0].Empty = "No packages would be deleted."
 	if plan.Pinned > 0 {
-		tables = append(tables, plannedTable(r, "pinned", "Pinned packages, which stay", plan.Kept, plan.Pinned))
+		tables = append(tables, plannedTable(r, "pinned", "Pinned packages that will be kept", plan.Kept, plan.Pinned))
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: tables, Content: deletePlan{
 		PackagesPlan: plan, Warnings: render.Losses(plan), IDs: strings.Join(ids, " "),
@@ -82,7 +82,7 @@ func (u *UI) deletePackages(r request) (outcome, error) {
 	o := outcome{Next: listOf(r), Back: withParams(r.URL, url.Values{"reason": {r.param("reason")}})}
 	o.Text, o.Undo = "Deleted "+render.Count(len(deleted), "package")+".", strings.Join(deleted, " ")
 	if skipped > 0 {
-		o.Text += " Skipped " + render.Count(skipped, "package") + " that somebody has pinned or deleted since."
+		o.Text += " Skipped " + render.Count(skipped, "package") + " that someone pinned or deleted in the meantime."
 	}
 	return o, err
 }
@@ -91,9 +91,9 @@ func (u *UI) deletePackages(r request) (outcome, error) {
 func (u *UI) undeletePackages(r request) (outcome, error) {
 	restored, skipped, err := changeEach(r, func(id catalog.PackageID) error { return u.api.Undelete(r.Context(), id) })
 	o := outcome{Next: localPath(r.param("next"))}
-	o.Text = "Brought " + render.Count(len(restored), "package") + " back."
+	o.Text = "Restored " + render.Count(len(restored), "package") + "."
 	if skipped > 0 {
-		o.Text += " Skipped " + render.Count(skipped, "package") + " that somebody has purged or brought back since."
+		o.Text += " Skipped " + render.Count(skipped, "package") + " that someone purged or restored in the meantime."
 	}
 	if err != nil {
 		o.Undo = strings.Join(strings.Fields(r.FormValue("packages"))[len(restored)+skipped:], " ")
@@ -105,7 +105,7 @@ func (u *UI) undeletePackages(r request) (outcome, error) {
 func changeEach(r request, change func(catalog.PackageID) error) (changed []string, skipped int, err error) {
 	ids := strings.Fields(r.FormValue("packages"))
 	if len(ids) > maxDelete {
-		return nil, 0, badInput("The request names %d packages, but one request can change at most %d.", len(ids), maxDelete)
+		return nil, 0, badInput("The request lists %d packages, but one request can change at most %d.", len(ids), maxDelete)
 	}
 	for _, text := range ids {
 		id, err := catalog.ParsePackageID(text)

@@ -36,7 +36,7 @@ func (p *Page) export(w http.ResponseWriter, id, format string) error {
 		_, err = w.Write(b)
 		return err
 	}
-	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("This page has no table %q in the format %q. The formats are csv and json.", id, format)}
+	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("Cannot export table %q as %q. Check the table name, and use csv or json as the format.", id, format)}
 }
 
 func (t *Table) writeCSV() ([]byte, error) {

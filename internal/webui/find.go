@@ -205,8 +205,8 @@ func withoutModules(keys []api.KeyAnswer, modules []api.CrashModule) []api.KeyAn
 }
 
 // errNoKey is the error about a text without a key or a frame.
-var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "the text contains no name, id or URL of a symbol, and no stack frame " +
-	"such as app.dll+0x1234. Stacks may come from Apple, Android, sanitizers, glibc, WinDbg or Visual Studio"}
+var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "the text contains no symbol file name, ID or URL, and no stack frame " +
+	"such as app.dll+0x1234. Supported stack trace formats include Apple, Android, sanitizers, glibc, WinDbg and Visual Studio"}
 
 // maxQueryText bounds a text in the address, in bytes. A longer text is treated as a log.
 const maxQueryText = 1000
@@ -239,7 +239,7 @@ type findForm struct {
 func readFindForm(r *http.Request) (findForm, error) {
 	parts, err := r.MultipartReader()
 	if err != nil {
-		return findForm{}, &api.Error{Status: http.StatusBadRequest, Message: "the request has no form with a text or a file"}
+		return findForm{}, &api.Error{Status: http.StatusBadRequest, Message: "the request must be a multipart form that contains text or a file"}
 	}
 	for {
 		part, err := parts.NextPart()

@@ -59,10 +59,10 @@ func attribute(t *testing.T, w *httptest.ResponseRecorder, expression string) st
 
 func TestCrashPage(t *testing.T) {
 	f := crashAPI()
-	want := []string{"SIGSEGV", "Stacks of crash.txt", "Which build is it?", ": no symbols.</strong> It has no id.",
+	want := []string{"SIGSEGV", "Stack traces from crash.txt", "Which build crashed?", ": no symbols.</strong> It has no id.",
 		`class="thread crashed" open>`, "inner", ">inlined<", "<b>app.h:9</b>", `<span data-line="8">int a;`, `<mark data-line="9">*p = 1;`,
-		"outer", ">folded<", "may also be twin", `C:\src\<b>app.c:20</b>`, "app<span>&#43;0x10", ">scanned<", "Copy this stack",
-		`class="thread">`, "idle", `class="top">wait<`, "A guess", "Modules without symbols", "It has no id.", "!no room", "!--sources"}
+		"outer", ">folded<", "may also be twin", `C:\src\<b>app.c:20</b>`, "app<span>&#43;0x10", ">scanned<", "Copy stack trace",
+		`class="thread">`, "idle", `class="top">wait<`, "found by scanning", "Modules without symbols", "It has no id.", "!not fit", "!--sources"}
 	page := f.drop("crash.txt")
 	wantPage(t, page, 200, want...)
 	wantPage(t, f.visit("GET", attribute(t, page, `data-address="(.*?)"`)), 200, append(want, "!data-address")...)
@@ -75,7 +75,7 @@ func TestCrashPage(t *testing.T) {
 		t.Errorf("request after the choice of a build = %s, want its version and return addresses", got)
 	}
 	f.answers["GET /api/v1/packages"] = api.PackagesPage{}
-	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, "</h1>", "!Stacks of", "outer")
+	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, "</h1>", "!Stack traces from", "outer")
 }
 
 // TestDoubtsOnPage expects every doubt of an answer on the page, and a field for a module whose name is unknown.
@@ -93,7 +93,7 @@ func TestDoubtsOnPage(t *testing.T) {
 	f.answers["POST /api/v1/symbolicate"] = stacks
 	address := attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`)
 	wantPage(t, f.visit("GET", address), 200, `name="file-of-0" value=""`, "The log lacks a base", ">guess<", "may also be other", "at a.c:3", "garbled",
-		">not understood<", "no rule led here", "Frames may be missing: the stack is smashed.", "Nothing proves this frame")
+		">not understood<", "no rule led here", "Frames may be missing: the stack is smashed.", "could not be verified")
 	wantPage(t, f.visit("GET", address+"&file-of-0=libreal.so&file-of-9=x"), 200, `name="file-of-0" value="libreal.so"`)
 	if got := f.asked[len(f.asked)-1]; !strings.Contains(got, `"name":"libreal.so"`) {
 		t.Errorf("request after the choice of a file = %s, want its name", got)

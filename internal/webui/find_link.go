@@ -94,7 +94,7 @@ func firstFrames(all *api.Crash, n int) (_ *api.Crash, cut bool) {
 			frames[i].Module = indexes[f.Module]
 		}
 		if len(frames) < len(t.Frames) {
-			cut, t.Incomplete = true, "the address of this page has no room for more frames"
+			cut, t.Incomplete = true, "the remaining frames do not fit in this page's URL"
 		}
 		n -= max(1, len(frames))
 		return api.CrashThread{ID: t.ID, Name: t.Name, Frames: frames, Incomplete: t.Incomplete}
@@ -212,7 +212,7 @@ func parseLink(text string) (l fileLink, err error) {
 	return l, nil
 }
 
-var errLink = fmt.Errorf("the address of this page is incomplete or damaged, so choose the file again: %w", catalog.ErrInvalid)
+var errLink = fmt.Errorf("this link is truncated or corrupt, so upload the file again: %w", catalog.ErrInvalid)
 
 // add adds the fact in a line, and reports whether the line is valid at this position.
 func (l *fileLink) add(kind, text string) bool {

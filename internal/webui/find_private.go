@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/crash/cause"
 )
 
-const noteNoMessage = "a message may be private, so the address of this page does not have it: drop the file again to see it"
+const noteNoMessage = "the crash message is left out of this link because it may contain private data: upload the file again to see it"
 
 // withoutMessages returns a copy of a crash for an address, which browsers and proxies record. all may be nil.
 func withoutMessages(all *api.Crash) *api.Crash {

@@ -38,7 +38,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		r.Next = "This server fetches them from its upstreams when your debugger requests them."
 	case total == 0:
 		r.Mark = "warn"
-		r.Next = "Add the symbol servers of these vendors to your debugger."
+		r.Next = "Add these vendors' symbol servers to your debugger."
 	case len(lacking) == 0 && len(dump.LackingVendors()) > 0:
 		r.Mark = "good"
 	case len(lacking) == 0:
@@ -60,7 +60,7 @@ func moduleTables(caption string, own, vendor []lookup) (tables []*Table) {
 		tables = append(tables, lookupTable("modules", caption, "Module", own))
 	}
 	if len(vendor) > 0 {
-		t := &Table{ID: "vendors", Caption: "System and runtime modules, whose vendors have the symbols", Columns: []string{"Module", "State"}}
+		t := &Table{ID: "vendors", Caption: "System and runtime modules (symbols come from their vendors)", Columns: []string{"Module", "State"}}
 		for _, l := range vendor {
 			state := l.state()
 			if state.Text = l.VendorState(); state.Mark == "bad" {
@@ -105,7 +105,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	l := lookup{render.Lookup{Name: nameOf(a.Query), Key: &a}}
 	r := &findResult{Mark: l.state().Mark, What: "This server does not have " + l.Name + ".", Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
 	if a.IsServed() {
-		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, restart it, because it may remember an earlier miss. Then check its settings."
+		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, restart it, because it may have cached an earlier failed lookup. Then check its settings."
 		r.note(&a)
 	}
 	if a.Answer == api.AnswerUpstream {
@@ -147,7 +147,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 // note replaces the result for a served program if it was pushed without its PDB.
 func (r *findResult) note(a *api.FindResponse) {
 	if a.Note != "" {
-		r.Mark, r.What, r.Next = "warn", sentence(a.Note), "Push the PDB of that build."
+		r.Mark, r.What, r.Next = "warn", sentence(a.Note), "Push the PDB from that build."
 	}
 }
 
@@ -155,7 +155,7 @@ func (r *findResult) note(a *api.FindResponse) {
 func nameOf(query string) string {
 	parts := strings.FieldsFunc(query, func(r rune) bool { return r == '/' || r == '\\' })
 	if i := slices.Index(parts, "buildid"); i >= 0 && i+1 < len(parts) {
-		return "the build id " + parts[i+1]
+		return "build ID " + parts[i+1]
 	}
 	if len(parts) < 2 {
 		return strings.TrimSpace(query)
@@ -237,7 +237,7 @@ func (r *findResult) explain(lacking []lookup) {
 	var others bool
 	r.Why, _ = common(lacking, lookup.reason)
 	if r.Next, others = common(lacking, lookup.advice); others {
-		r.Next = strings.TrimSpace(r.Next + " The table has the reason and the advice for each file.")
+		r.Next = strings.TrimSpace(r.Next + " The table below shows the reason and what to do for each file.")
 	}
 }
 

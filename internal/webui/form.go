@@ -23,7 +23,7 @@ func readForm(r *http.Request) error {
 	r.Form, r.PostForm, r.MultipartForm = url.Values{}, url.Values{}, &multipart.Form{}
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return badForm(http.StatusBadRequest, "The address is not valid: %v. Write %% as %%25, and ; as %%3B.", err)
+		return badForm(http.StatusBadRequest, "The URL is not valid: %v. Write %% as %%25, and ; as %%3B.", err)
 	}
 	if r.Method == http.MethodPost {
 		if r.PostForm, err = postedForm(r); err != nil {
@@ -45,11 +45,11 @@ func postedForm(r *http.Request) (url.Values, error) {
 	case err != nil:
 		return nil, incomplete(err)
 	case len(body) > maxForm:
-		return nil, badForm(http.StatusRequestEntityTooLarge, "The form has more than %d MiB. Send less text.", maxForm>>20)
+		return nil, badForm(http.StatusRequestEntityTooLarge, "The form is larger than %d MiB. Send less text.", maxForm>>20)
 	case len(body) == 0:
 		return url.Values{}, nil
 	case encoding != "" && !strings.EqualFold(encoding, "identity"):
-		return nil, badForm(http.StatusUnsupportedMediaType, "The form has the encoding %.80q. Send it without compression.", encoding)
+		return nil, badForm(http.StatusUnsupportedMediaType, "The form uses the unsupported content encoding %.80q. Send it without compression.", encoding)
 	}
 	contentType := r.Header.Get("Content-Type")
 	switch kind, params, _ := mime.ParseMediaType(contentType); kind {
@@ -62,7 +62,7 @@ func postedForm(r *http.Request) (url.Values, error) {
 	case "multipart/form-data":
 		return multipartFields(body, params["boundary"])
 	}
-	return nil, badForm(http.StatusUnsupportedMediaType, "The form has the type %.80q. Send it as application/x-www-form-urlencoded.", contentType)
+	return nil, badForm(http.StatusUnsupportedMediaType, "The form has the unsupported content type %.80q. Send it as application/x-www-form-urlencoded.", contentType)
 }
 
 // multipartFields returns the fields of a multipart form, which must have no file.
@@ -82,7 +82,7 @@ func multipartFields(body []byte, boundary string) (url.Values, error) {
 
 // incomplete returns the error about a form whose end is missing.
 func incomplete(cause error) error {
-	return badForm(http.StatusBadRequest, "The form did not arrive completely: %v. Send it again.", cause)
+	return badForm(http.StatusBadRequest, "Only part of the form was received: %v. Submit it again.", cause)
 }
 
 func badForm(status int, format string, args ...any) error {

@@ -51,7 +51,7 @@ func (u *UI) askForToken(w http.ResponseWriter, r *http.Request, l login) {
 		l.Connect = s.open
 	}
 	if err := u.render(w, r, api.Identity{}, &Page{Title: "Log in", Template: "login", Content: l}); err != nil {
-		u.log.Error("page not shown", "route", r.URL.Path, "err", err)
+		u.log.Error("cannot render page", "route", r.URL.Path, "err", err)
 	}
 }
 

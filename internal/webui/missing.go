@@ -32,7 +32,7 @@ func (u *UI) missing(r request) (*Page, error) {
 		if text := r.param(name); text != "" {
 			var err error
 			if *day, err = time.Parse(time.DateOnly, text); err != nil {
-				return form, badInput("The date %.80q is not valid. Write it like 2026-12-31.", text)
+				return form, badInput("The date %.80q is not valid. Use the format 2026-12-31.", text)
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func (u *UI) missing(r request) (*Page, error) {
 	}
 	tables := missingTables(r, m.Missing)
 	if v.Nameless {
-		tables[0].Empty = "No missing file is known to be yours, but the unknown modules below may be."
+		tables[0].Empty = "None of the missing files are known to be yours, but the unknown modules below might be."
 	}
 	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: tables}, nil
 }
@@ -64,9 +64,9 @@ func missesChart(days []api.MissesOfDay) Chart {
 // missingTables returns one table with the files of products that are pushed to this cluster, and one with
 // all others. Exports have more columns.
 func missingTables(r request, all []api.MissingSymbol) []*Table {
-	own := &Table{ID: "own", Caption: "Your products", Empty: "No file of your products is missing.",
+	own := &Table{ID: "own", Caption: "Your products", Empty: "No files are missing for your products.",
 		Columns: []string{"Module", "Requests", "Last", "Why", "Package"}}
-	others := &Table{ID: "others", Caption: "Other modules", Empty: "No other file is missing.",
+	others := &Table{ID: "others", Caption: "Other modules", Empty: "No other files are missing.",
 		Columns: []string{"Module", "Requests", "Last"}}
 	if slices.ContainsFunc(all, func(m api.MissingSymbol) bool { return len(m.Upstreams) > 0 }) {
 		others.Columns = append(others.Columns, "Why")

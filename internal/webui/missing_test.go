@@ -67,8 +67,8 @@ func TestMissingPage(t *testing.T) {
 		t.Errorf("status %d, the node was asked for %s", status, *last)
 	}
 	for _, want := range []string{
-		`<a href="/ui/find?q=app.pdb%2FABC1%2Fapp.pdb">app.pdb</a>`, "1,234", "Another build was pushed, but not this one.", "app 1.2", "n2 does not answer",
-		"1,235 requests, most on 2026-12-23", "1 more match.", `value="a&lt;"`, "driver*.pdb", `value="&lt;script&gt;`,
+		`<a href="/ui/find?q=app.pdb%2FABC1%2Fapp.pdb">app.pdb</a>`, "1,234", "Another build was pushed, but not this one.", "app 1.2", "n2 is not responding",
+		"1,235 requests, most on 2026-12-23", "1 more not shown.", `value="a&lt;"`, "driver*.pdb", `value="&lt;script&gt;`,
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s", want)

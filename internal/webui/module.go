@@ -24,7 +24,7 @@ func (u *UI) module(r request) (*Page, error) { return u.moduleNamed(r, r.PathVa
 func (u *UI) moduleNamed(r request, name string) (*Page, error) {
 	v := moduleView{Name: name}
 	t := &Table{ID: "builds", Caption: "Builds", Columns: []string{"Product", "Version", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Built", "Pushed", "Also in"},
-		Minor: []string{"Kind", "Size", "Built"}, Empty: "No package has a file with this name."}
+		Minor: []string{"Kind", "Size", "Built"}, Empty: "No package contains a file with this name."}
 	q := api.ModuleQuery{Name: v.Name, Before: catalog.PackageID(r.param("before")), Limit: 50}
 	rows := q.Limit
 	if r.exporting() {

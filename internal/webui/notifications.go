@@ -53,7 +53,7 @@ func notifyRuleTable(rules []catalog.NotifyRule) *Table {
 }
 
 func queueTable(notices []api.QueuedNotice) *Table {
-	t := &Table{ID: "queue", Caption: "Queue", Columns: []string{"About", "State", "Since", "Attempts", "Last error"}, Empty: "No notification is waiting."}
+	t := &Table{ID: "queue", Caption: "Queue", Columns: []string{"About", "State", "Since", "Attempts", "Last error"}, Empty: "No notifications are queued."}
 	for _, n := range notices {
 		about, status, problem := text(n.About), Cell{Text: "waiting", Data: string(n.State), Mark: "warn"}, text(n.Error)
 		if n.Package != "" {
@@ -72,20 +72,20 @@ func queueTable(notices []api.QueuedNotice) *Table {
 
 func (u *UI) retryNotifications(r request) (outcome, error) {
 	got, err := u.api.RetryNotices(r.Context(), api.NotifyRetryRequest{})
-	return outcome{Next: notificationsPath, notice: notice{Text: "The cluster retries " + render.Count(got.Retried, "notification") + " now."}}, err
+	return outcome{Next: notificationsPath, notice: notice{Text: "Retrying " + render.Count(got.Retried, "notification") + " now."}}, err
 }
 
 func (u *UI) setMail(r request) (outcome, error) {
-	o := outcome{Next: notificationsPath, notice: notice{Text: "The addresses are saved. Send a test to see whether mail arrives."}}
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Saved the email settings. Send a test to check that email is delivered."}}
 	if err := cmp.Or(r.requireField("from"), r.requireField("to")); err != nil {
 		return o, err
 	}
 	if r.param("from") == "" && len(r.list("to")) > 0 {
-		return o, badInput("The sender is empty. Enter an address that your mail relay accepts.")
+		return o, badInput("Enter a sender address that your SMTP relay accepts.")
 	}
 	mail, err := u.api.SetMail(r.Context(), api.MailRequest{From: new(r.param("from")), To: new(r.list("to"))})
 	if len(mail.To) == 0 && !mail.HasAlarmRule {
-		o.Text = "The addresses are saved. Nobody gets mail about alarms."
+		o.Text = "Saved the email settings. No one will be notified about alarms."
 	}
 	return o, err
 }
@@ -110,7 +110,7 @@ func (u *UI) testNotifications(r request) (outcome, error) {
 		}
 		results, failed = append(results, result.Target+": "+cmp.Or(result.Error, "sent")), failed || result.Error != ""
 	}
-	o.Text = "Test from the node " + got.Node + " – " + cmp.Or(strings.Join(results, "; "), "there is no recipient") + "."
+	o.Text = "Test results from node " + got.Node + " – " + cmp.Or(strings.Join(results, "; "), "no recipients are configured") + "."
 	if failed {
 		return o, &api.Error{Status: http.StatusConflict, Message: o.Text}
 	}
@@ -120,13 +120,13 @@ func (u *UI) testNotifications(r request) (outcome, error) {
 // addNotifyRule adds a rule for mail. It replaces no rule, because the form lacks most fields that a rule may have.
 func (u *UI) addNotifyRule(r request) (outcome, error) {
 	rule := catalog.NotifyRule{Name: r.param("name"), Product: r.param("product"), Branch: r.param("branch"), To: r.list("to")}
-	o := outcome{Next: notificationsPath, notice: notice{Text: "The rule " + rule.Name + " is added."}}
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Added the rule " + rule.Name + "."}}
 	stored, err := u.api.NotifyRules(r.Context())
 	if err != nil {
 		return o, err
 	}
 	if slices.ContainsFunc(stored.Rules, func(other catalog.NotifyRule) bool { return other.Name == rule.Name }) {
-		return o, badInput("There is a rule %.80q already. Choose another name, or remove that rule first.", rule.Name)
+		return o, badInput("A rule named %.80q already exists. Choose another name, or remove that rule first.", rule.Name)
 	}
 	_, err = u.api.SetNotifyRule(r.Context(), rule)
 	return o, err
@@ -135,5 +135,5 @@ func (u *UI) addNotifyRule(r request) (outcome, error) {
 func (u *UI) removeNotifyRule(r request) (outcome, error) {
 	name := r.FormValue("name")
 	_, err := u.api.RemoveNotifyRule(r.Context(), api.RemoveNotifyRuleRequest{Name: name})
-	return outcome{Next: notificationsPath, notice: notice{Text: "The rule " + name + " is removed."}}, err
+	return outcome{Next: notificationsPath, notice: notice{Text: "Removed the rule " + name + "."}}, err
 }

@@ -15,7 +15,7 @@ func TestNotificationsPage(t *testing.T) {
 	f.answers["GET /api/v1/cluster/notify/queue"] = api.NotifyQueue{Notices: []api.QueuedNotice{{State: catalog.NoticePending, About: "app 1", Package: pageID, Error: "550 " + evil}}}
 	f.answers["GET /api/v1/cluster/mail"] = api.ClusterMail{}
 	f.answers["POST /api/v1/cluster/notify/retry"] = api.NotifyRetryResponse{Retried: 1}
-	wantPage(t, f.submit(notificationsPath+"/retry", ""), 200, "retries 1 notification now", "nobody", "author", pagePath, "waiting", "550", "Retry now")
+	wantPage(t, f.submit(notificationsPath+"/retry", ""), 200, "Retrying 1 notification now", "No one", "author", pagePath, "waiting", "550", "Retry now")
 }
 
 func TestSettingForms(t *testing.T) {
@@ -24,16 +24,16 @@ func TestSettingForms(t *testing.T) {
 		status     int
 		text, sent string
 	}{
-		{"notifications/mail", `from=a@x.org&to="Ops, all" <b@x.org>, c@x.org,`, 200, "are saved", `mail {"from":"a@x.org","to":["\"Ops, all\" \u003cb@x.org\u003e","c@x.org"]}`},
-		{"notifications/mail", "from=&to=", 200, "Nobody gets mail", `mail {"from":"","to":[]}`},
+		{"notifications/mail", `from=a@x.org&to="Ops, all" <b@x.org>, c@x.org,`, 200, "Saved the email", `mail {"from":"a@x.org","to":["\"Ops, all\" \u003cb@x.org\u003e","c@x.org"]}`},
+		{"notifications/mail", "from=&to=", 200, "No one will be notified", `mail {"from":"","to":[]}`},
 		{"notifications/mail", "from=a@x.org", 400, `name="from" value="a@x.org"`, ""},
 		{"notifications/test", "", 409, "b@x.org: sent; c@x.org: 550", "notify/test {}"},
-		{"notifications/add", "name=new&to=author", 200, "is added", `notify {"name":"new","on":null,"to":["author"]}`},
+		{"notifications/add", "name=new&to=author", 200, "Added the", `notify {"name":"new","on":null,"to":["author"]}`},
 		{"notifications/add", "name=chat&to=author", 400, "Choose another name", ""},
-		{"notifications/remove", "name=chat", 200, "is removed", `notify/remove {"name":"chat"}`},
-		{"cluster/address", "url=https://symbols", 200, "is saved", `mail {"url":"https://symbols"}`},
+		{"notifications/remove", "name=chat", 200, "Removed the rule", `notify/remove {"name":"chat"}`},
+		{"cluster/address", "url=https://symbols", 200, "Saved the cluster URL", `mail {"url":"https://symbols"}`},
 		{"cluster/address", "", 400, "Nothing was changed", ""},
-		{"cluster/upstream", "name=microsoft&never=shop*,pay*", 200, "is added", `"never":["shop*","pay*"]`},
+		{"cluster/upstream", "name=microsoft&never=shop*,pay*", 200, "Added the", `"never":["shop*","pay*"]`},
 	} {
 		f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
 		f.answers["GET /api/v1/cluster/notify"] = api.NotifyRules{Rules: []catalog.NotifyRule{{Name: "chat"}}}

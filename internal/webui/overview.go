@@ -79,7 +79,7 @@ func (u *UI) overview(r request) (*Page, error) {
 		v.Attention.Failures = *f
 	}
 	if mail, err := u.api.Mail(r.Context()); err != nil {
-		v.Attention.addUnknown("the recipients of alarms", err)
+		v.Attention.addUnknown("the alarm recipients", err)
 	} else {
 		v.Attention.NoRecipient = len(mail.To) == 0 && !mail.HasAlarmRule
 	}
@@ -104,9 +104,9 @@ func (u *UI) overview(r request) (*Page, error) {
 func counted(at time.Time) string {
 	switch age := time.Since(at); {
 	case at.IsZero():
-		return "The packages are being counted."
+		return "Package statistics are still being calculated."
 	case age > time.Minute:
-		return "The packages were counted " + relative(age) + "."
+		return "Package statistics were updated " + relative(age) + "."
 	}
 	return ""
 }

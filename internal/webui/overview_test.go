@@ -50,9 +50,9 @@ func TestBucketOnPages(t *testing.T) {
 		want   []string
 	}{
 		{api.BucketStatus{Waiting: 4}, []string{"4 files left to copy"}},
-		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 720}, []string{"made 12 minutes ago", "!bucket status", "!have pulled"}},
+		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 720}, []string{"made 12 minutes ago", "!bucket status", "!have restored"}},
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 36000, BackupOld: true}, []string{"is 10h old", "bucket status"}},
-		{api.BucketStatus{Bucket: restored}, []string{"pulled 50 of 80 files"}},
+		{api.BucketStatus{Bucket: restored}, []string{"restored 50 of 80 files"}},
 		{api.BucketStatus{Bucket: catalog.Bucket{Backup: done.Backup}}, []string{"form no chain", "feature raise"}},
 	} {
 		f := wellAPI()

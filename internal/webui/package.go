@@ -168,7 +168,7 @@ func onPackage(r request, text string) (catalog.PackageID, outcome) {
 }
 
 func (u *UI) deletePackage(r request) (outcome, error) {
-	id, o := onPackage(r, "The package is deleted.")
+	id, o := onPackage(r, "Deleted the package.")
 	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{id}})
 	if err != nil {
 		return o, err
@@ -183,20 +183,20 @@ func (u *UI) deletePackage(r request) (outcome, error) {
 }
 
 func (u *UI) undeletePackage(r request) (outcome, error) {
-	id, o := onPackage(r, "The package is back.")
+	id, o := onPackage(r, "Restored the package.")
 	return o, u.api.Undelete(r.Context(), id)
 }
 
 func (u *UI) retryPackage(r request) (outcome, error) {
-	id, o := onPackage(r, "The nodes validate the package again.")
+	id, o := onPackage(r, "The package will be validated again.")
 	return o, u.api.Retry(r.Context(), id)
 }
 
 // pinPackage pins or unpins a package.
 func (u *UI) pinPackage(r request) (outcome, error) {
-	id, o := onPackage(r, "The package is pinned.")
+	id, o := onPackage(r, "Pinned the package.")
 	if r.FormValue("pin") == "" {
-		o.Text = "The package is no longer pinned."
+		o.Text = "Unpinned the package."
 		return o, u.api.Unpin(r.Context(), id)
 	}
 	return o, u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})

@@ -145,7 +145,7 @@ func newFakeAPI(role catalog.Role, state catalog.State) *fakeAPI {
 func TestPackagePages(t *testing.T) {
 	for target, want := range map[string][]string{
 		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "2.0 MiB", "7 requests, most on 2026-05-17", "3 missing symbols"},
-		"/ui/usage": {"equal files once saves 4.0 MiB", "packing files saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 has not answered"},
+		"/ui/usage": {"Deduplication saves 4.0 MiB", "compression saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 did not respond"},
 		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "selected>failed", "before=" + string(pageID), "Next page"},
 		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "/ui/modules/a%20b.pdb", "Validate again"},
 		"/ui/packages?label=commit%3Dab*":                        {`name="label" value="commit=ab*"`, "<time datetime=", ">just now<", `<datalist id="products"><option value="&#34;`},
@@ -173,7 +173,7 @@ func TestPackageFiles(t *testing.T) {
 	wantPage(t, newFakeAPI(catalog.RoleReader, catalog.StateFailed).visit("GET", target), 200,
 		"PDB-TRUNC", "What to do", "In bin/", ">a b.pdb</a>", `"mark bad">PDB-TRUNC`, "<details>", "a b.pdb/0100", "!Download", "!source lines")
 	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
-	wantPage(t, f.visit("GET", target), 200, "Debuggers get the 1 file of", ">a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
+	wantPage(t, f.visit("GET", target), 200, "Debuggers can download the 1 file in", ">a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
 	wantPage(t, f.visit("GET", target+"?export=csv&table=files"), 200, "bin/a b.pdb,pdb,x64,1000,source lines,a b.pdb/0100")
 }
 
@@ -188,7 +188,7 @@ func TestPartlyServedPackage(t *testing.T) {
 		{Path: "app.zip/lib64/a.pdb", Keys: keys}, {Path: "app.zip/lib/b.pdb", Keys: keys, Findings: warning("GEN-OWNER")},
 		{Path: "app.zip/lib/d.so", Findings: warning("ELF-NOID")},
 	}}
-	wantPage(t, f.visit("GET", "/ui/packages/"+string(pageID)), 200, "Debuggers get 2 of the 5 files", ">In lib/<", "<li>a.so", "<li>d.so", ">In app.zip/<",
+	wantPage(t, f.visit("GET", "/ui/packages/"+string(pageID)), 200, "Debuggers can download 2 of the 5 files", ">In lib/<", "<li>a.so", "<li>d.so", ">In app.zip/<",
 		">lib/<", ">a.so<", "not served", ">b.pdb<", "not served", ">lib64/<", ">a.pdb<", ">lib/c/<", ">a.c<")
 }
 
@@ -221,7 +221,7 @@ func TestRetryPackages(t *testing.T) {
 	f.answers["GET /api/v1/packages"] = page
 	target := "/ui/packages/retry?state=failed&version=1.*"
 	body := f.visit("GET", target).Body.String()
-	for _, want := range []string{"1 failed package again", string(pageID), "skips 1 package that failed more than 14 days ago", `action="/ui/packages/retry?state=failed&amp;version=1.*"`} {
+	for _, want := range []string{"1 failed package against", string(pageID), "skips 1 package that failed more than 14 days ago", `action="/ui/packages/retry?state=failed&amp;version=1.*"`} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the plan lacks %q: %s", want, body)
 		}
@@ -246,7 +246,7 @@ func TestDeletePackages(t *testing.T) {
 	f.answers["POST /api/v1/packages/plan"] = api.PackagesPlan{Packages: []catalog.PackageID{pageID}, Listed: listed, Freed: 5 << 20, Shared: 3 << 20, Pinned: 3, Kept: listed}
 	target := "/ui/packages/delete?larger=1&product=app"
 	body := f.visit("GET", target).Body.String()
-	for _, want := range []string{"Delete 1 package", "frees 5.0 MiB", "3.0 MiB stay", ">3 pinned packages<", "which stay: the first 1 of 3", `value="` + string(pageID) + `"`, `action="/ui/packages/delete?larger=1&amp;product=app"`} {
+	for _, want := range []string{"Delete 1 package", "frees 5.0 MiB", "3.0 MiB cannot be freed", ">3 pinned packages<", "will be kept: the first 1 of 3", `value="` + string(pageID) + `"`, `action="/ui/packages/delete?larger=1&amp;product=app"`} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the plan lacks %q: %s", want, body)
 		}

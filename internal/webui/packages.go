@@ -28,7 +28,7 @@ func (f packageFilter) Details() string {
 	var set []string
 	for _, field := range []struct{ name, value string }{
 		{"product", f.Product}, {"version", f.Version}, {"branch", f.Branch}, {"label", strings.Join(f.Labels, " ")}, {"pushed by", f.By},
-		{"from", f.Since}, {"to", f.Until}, {"built before", f.Built}, {"more MiB than", f.Larger},
+		{"from", f.Since}, {"to", f.Until}, {"built before", f.Built}, {"size in MiB above", f.Larger},
 	} {
 		if field.value != "" {
 			set = append(set, field.name+" "+field.value)
@@ -89,9 +89,9 @@ func (u *UI) packages(r request) (*Page, error) {
 	switch {
 	case list.Next != "":
 		t.Next = withParams(r.URL, url.Values{"before": {list.Next}})
-		t.Empty = "No package since " + catalog.PackageID(list.Next).Time().UTC().Format(time.DateOnly) + " matches."
+		t.Empty = "No matching packages were pushed since " + catalog.PackageID(list.Next).Time().UTC().Format(time.DateOnly) + "."
 	case f.Product+f.Version+f.Branch != "":
-		t.Empty += " Product, version and branch need the exact text, or `*` for the rest. The field Search also finds parts."
+		t.Empty += " Product, version and branch must match exactly, unless you use `*` as a wildcard. Use the Search field for partial matches."
 	}
 	return p, nil
 }
@@ -126,14 +126,14 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	for _, label := range f.Labels {
 		key, value, ok := strings.Cut(label, "=")
 		if _, twice := q.Labels[key]; !ok || key == "" || twice {
-			return f, q, badInput("The label %.80q is not valid. Write it like commit=4f2a91c*, and name each label once.", label)
+			return f, q, badInput("The label %.80q is not valid. Use KEY=VALUE, such as commit=4f2a91c*, and list each key only once.", label)
 		}
 		q.Labels[key] = value
 	}
 	if f.Larger != "" {
 		n, err := strconv.ParseUint(f.Larger, 10, 32)
 		if err != nil {
-			return f, q, badInput("The size %.80q is not valid. Write a number of MiB.", f.Larger)
+			return f, q, badInput("The size %.80q is not valid. Enter a whole number of MiB.", f.Larger)
 		}
 		q.LargerThan = int64(n) << 20
 	}
@@ -159,7 +159,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 
 // packageTable lists packages. Its exports also have their ids.
 func packageTable(r request, packages []catalog.Package) *Table {
-	t := &Table{ID: "packages", Caption: "Packages", Empty: "No package matches.",
+	t := &Table{ID: "packages", Caption: "Packages", Empty: "No matching packages.",
 		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed"},
 		Minor:   []string{"Commit", "Pushed by", "Files", "Size", "Errors", "Warnings"}}
 	if r.exporting() {

@@ -113,7 +113,7 @@ func (v *releaseView) gapViews(gaps []api.ReleaseGap) (views []gapView, more int
 }
 
 func platformTable(r api.Release) *Table {
-	t := &Table{ID: "platforms", Caption: "Platforms", Empty: "No file reveals a platform.",
+	t := &Table{ID: "platforms", Caption: "Platforms", Empty: "The platform could not be determined from any of the files.",
 		Columns: []string{"Platform", "State", "Programs", "Before", "Lines", "Sources"}}
 	for _, p := range r.Platforms {
 		state := Cell{Text: render.PlatformState(p), Mark: "quiet"}

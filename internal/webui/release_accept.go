@@ -46,13 +46,13 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		entries := append(render.GapEntries(checked.Gaps), render.GapEntry{Gaps: checked.Gaps})
 		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return sumOfGaps(e.Gaps) == sum })
 		if at < 0 {
-			return o, badInput("Nothing was accepted, because the gaps have changed. Read them again.")
+			return o, badInput("Nothing was accepted, because the gaps have changed since the page was loaded. Review them and try again.")
 		}
 		q.Version = check.Version
 		q.AddGaps(entries[at].Gaps)
 	}
 	stored, err := u.api.AcceptGaps(r.Context(), q)
-	o.Text = "Stored " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
+	o.Text = "Saved " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
 	for _, m := range stored.Matches {
 		o.Text += " " + render.PatternMatches(m, stored.Checked)
 	}

@@ -17,7 +17,7 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 	case err != nil:
 		return o, err
 	case checked.Behind != "":
-		return o, badInput("Nothing was pinned, because this node may not know all packages: %s. Try again.", checked.Behind)
+		return o, badInput("Nothing was pinned, because this node's package list may be out of date: %s. Try again.", checked.Behind)
 	case len(checked.Pinned)+len(checked.Unpinned) == 0:
 		return o, badInput("Nothing was pinned, because this version has no good package.")
 	}

@@ -35,7 +35,7 @@ func (u *UI) releases(r request) (*Page, error) {
 	}
 	offset, err := strconv.Atoi(cmp.Or(r.param("offset"), "0"))
 	if err != nil {
-		return nil, badInput("The offset %.80q is not valid. Write a number.", r.param("offset"))
+		return nil, badInput("The offset %.80q is not valid. It must be a number.", r.param("offset"))
 	}
 	q := api.ReleasesQuery{Product: r.FormValue("product"), Search: r.param("search"), Offset: offset}
 	list, err := u.api.Releases(r.Context(), q)
@@ -48,9 +48,9 @@ func (u *UI) releases(r request) (*Page, error) {
 	if q.Product == "" {
 		v.Noun, t.Caption, t.Columns = "product", "Products", []string{"Product", "Version", "State", "Platforms", "Versions", "Pushed"}
 	}
-	t.Empty = "No " + v.Noun + " matches."
+	t.Empty = "No matching " + v.Noun + "s."
 	if q == (api.ReleasesQuery{}) {
-		t.Empty = "Nothing has been pushed yet. Run `symkeep push --product NAME --version VERSION FOLDER` after a build."
+		t.Empty = "Nothing has been pushed yet. Run `symkeep push --product NAME --version VERSION DIRECTORY` after a build."
 	}
 	if list.Next != 0 {
 		t.Next = withParams(r.URL, url.Values{"offset": {strconv.Itoa(list.Next)}})
@@ -71,7 +71,7 @@ func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
 	case s.Deleted:
 		state = Cell{Text: "deleted", Mark: "quiet"}
 	case !s.Checked:
-		state = Cell{Text: "open to check", Mark: "quiet", Link: link, Unknown: true}
+		state = Cell{Text: "click to check", Mark: "quiet", Link: link, Unknown: true}
 	case s.Gaps > 0:
 		state = Cell{Text: render.Count(s.Gaps, "gap"), Mark: "bad", Link: link}
 	}

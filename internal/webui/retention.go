@@ -114,7 +114,7 @@ func (u *UI) retention(r request) (*Page, error) {
 }
 
 func forecastTable(products []api.RetentionForecast) *Table {
-	t := &Table{ID: "products", Caption: "Products that lose packages",
+	t := &Table{ID: "products", Caption: "Affected products",
 		Columns: []string{"Product", "Packages", "Pinned", "Deleted now", "Expire by age", "When", "Expire after newer builds"}}
 	for _, f := range products {
 		t.Rows = append(t.Rows, []Cell{
@@ -145,7 +145,7 @@ func usesExtendedFilters(rules []string) bool {
 func (u *UI) setRetention(r request) (outcome, error) {
 	o := outcome{Next: retentionPath}
 	if !r.PostForm.Has("rules") { // only an empty field removes the rules
-		return o, badInput("The form has no field for the rules, so nothing was changed.")
+		return o, badInput("The form is missing the rules field, so nothing was changed.")
 	}
 	text := r.PostFormValue("rules")
 	if !r.PostForm.Has("extended") && !usesExtendedFilters(*rulesOf(text)) {
@@ -155,8 +155,8 @@ func (u *UI) setRetention(r request) (outcome, error) {
 	}
 	o.Back = retentionPath + "?" + url.Values{"rules": {text}}.Encode()
 	saved, err := u.api.SetRetention(r.Context(), api.RetentionRequest{Rules: rulesOf(text)})
-	if o.Text = "The rules are saved."; len(saved.Rules) == 0 {
-		o.Text = "The rules are removed."
+	if o.Text = "Saved the retention rules."; len(saved.Rules) == 0 {
+		o.Text = "Removed all retention rules."
 	}
 	return o, err
 }

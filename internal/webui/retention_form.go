@@ -34,7 +34,7 @@ func (r ruleRow) hasExtendedFilters() bool { return r.Version+r.Labels+r.Importe
 func rowsOfForm(form url.Values) ([]ruleRow, error) {
 	n := len(form["product"])
 	if n > catalog.MaxRetentionRules+1 { // the form ends with an empty row
-		return nil, badInput("The form has %d rules, but at most %d are accepted.", n, catalog.MaxRetentionRules)
+		return nil, badInput("The form has %d rules, but the limit is %d.", n, catalog.MaxRetentionRules)
 	}
 	required := []string{"branch", "last", "days", "used"}
 	extended := slices.ContainsFunc(extendedFields, form.Has)
@@ -43,7 +43,7 @@ func rowsOfForm(form url.Values) ([]ruleRow, error) {
 	}
 	for _, name := range required {
 		if len(form[name]) != n {
-			return nil, badInput("The address lacks fields of a rule. Open the page Retention again.")
+			return nil, badInput("Some rule fields are missing from the URL. Open the Retention page again.")
 		}
 	}
 	var rows []ruleRow
@@ -146,7 +146,7 @@ func (r *ruleRow) rule() string {
 	_, err := catalog.ParseRetentionRules(text)
 	switch limited := r.Last+r.Days+r.Used != ""; {
 	case limited && r.Forever:
-		r.Error = "A rule cannot keep packages forever and have a limit. Clear the check box or the numbers."
+		r.Error = "A rule cannot keep packages forever and have a limit. Clear the checkbox or the numbers."
 	case !limited && !r.Forever:
 		r.Error = "This rule would keep nothing. Enter at least one number, or check Keep forever."
 	case err != nil:
@@ -188,7 +188,7 @@ func (r ruleRow) Words() string {
 		scope += ", version " + r.Version
 	}
 	if r.Labels != "" {
-		scope += ", labelled " + r.Labels
+		scope += ", labeled " + r.Labels
 	}
 	switch catalog.ImportFilter(r.Imported) {
 	case catalog.OnlyImported:

@@ -76,14 +76,14 @@ func TestRuleFormErrors(t *testing.T) {
 		{Used: "1 last=1"}:           {`value="1 last=1" aria-invalid`},
 		{Used: evil}:                 {"aria-invalid"},
 		{Product: evil}:              {"would keep nothing"},
-		{Days: "1", Forever: true}:   {`value="2" checked`, "Clear the check box"},
+		{Days: "1", Forever: true}:   {`value="2" checked`, "Clear the checkbox"},
 		{Product: ",", Days: "1000"}: {`value="1000"`, "has no name", "!: invalid"},
 	} {
 		page := f.visit("GET", retentionPath+"?"+formOf(ruleRow{Branch: "main", Days: "2w"}, row).Encode())
 		wantPage(t, page, 400, slices.Concat([]string{"Rule 2 is not valid", `value="main"`, `value="2w"`}, want, []string{"New rule", "!Save these rules"})...)
 	}
-	wantPage(t, f.visit("GET", retentionPath+"?product=app&last=1"), 400, "lacks fields", "!New rule")
-	wantPage(t, f.visit("GET", retentionPath+"?"+formOf(make([]ruleRow, 200)...).Encode()), 400, "at most 100")
+	wantPage(t, f.visit("GET", retentionPath+"?product=app&last=1"), 400, "fields are missing", "!New rule")
+	wantPage(t, f.visit("GET", retentionPath+"?"+formOf(make([]ruleRow, 200)...).Encode()), 400, "the limit is 100")
 }
 
 // FuzzRuleForm expects that a rule does not change when the form shows it and the visitor submits it.

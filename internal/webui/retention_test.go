@@ -54,11 +54,11 @@ func TestRetentionFormKeepsFilters(t *testing.T) {
 		Rules: []string{"version=1.* label=os=mac imported=no days=7"}, ExtendedFilters: true, Forecast: &forecast, ByProduct: []api.RetentionForecast{forecast},
 	})
 	wantPage(t, f.visit("GET", retentionPath), 200,
-		"4 of 5 packages will expire in 7 days", `value="1.*"`, `value="os=mac"`, `value="no" selected`, "Products that lose packages")
+		"4 of 5 packages will expire in 7 days", `value="1.*"`, `value="os=mac"`, `value="no" selected`, "Affected products")
 	wantPage(t, f.visit("GET", olderForm), 400, "out of date", "!Save these rules")
-	wantPage(t, f.visit("GET", olderForm+"&version=1"), 400, "lacks fields")
+	wantPage(t, f.visit("GET", olderForm+"&version=1"), 400, "fields are missing")
 
 	f.answers["POST /api/v1/cluster/retention"] = api.Retention{Rules: []string{"days=7"}}
 	wantPage(t, f.submit(retentionPath, "rules=days%3D7"), 400, "out of date")
-	wantPage(t, f.submit(retentionPath, "rules=days%3D7&extended=1"), 200, "The rules are saved")
+	wantPage(t, f.submit(retentionPath, "rules=days%3D7&extended=1"), 200, "Saved the retention rules")
 }

@@ -29,7 +29,7 @@ func (u *UI) planRetry(r request) (*Page, error) {
 		return nil, err
 	}
 	t := packageTable(r, packages)
-	t.Empty = "No package would be validated again."
+	t.Empty = "There are no packages to validate again."
 	plan := retryPlan{Packages: len(packages), Old: old, More: more, Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
 	return &Page{Title: "Validate again", Template: "retry", Tables: []*Table{t}, Content: plan}, nil
 }
@@ -74,6 +74,6 @@ func (u *UI) retryPackages(r request) (outcome, error) {
 			return o, err
 		}
 	}
-	o.Text = "The nodes validate " + render.Count(len(packages), "package") + " again."
+	o.Text = "Validating " + render.Count(len(packages), "package") + " again."
 	return o, nil
 }

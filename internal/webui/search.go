@@ -80,7 +80,7 @@ func searchPage(r request, words string, packages api.PackagesPage, files api.Fi
 	if packages.Next != "" {
 		v.More = packagesWith(url.Values{"search": {words}})
 	}
-	ids := &Table{ID: "files", Caption: "Files whose id begins like this", Columns: []string{"File", "Ids", "Package", "State", "Pushed", "Also in"}}
+	ids := &Table{ID: "files", Caption: "Files with a matching ID", Columns: []string{"File", "Ids", "Package", "State", "Pushed", "Also in"}}
 	for _, b := range files.Builds {
 		ids.Rows = append(ids.Rows, []Cell{
 			text(b.File.Path).withLink(modulePath(b.File.Path)), idsCell(b.File), packageLink(b.Package, b.Product, b.Version), state(b.State), stamp(b.OpenedAt), alsoCell(b),

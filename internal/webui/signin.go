@@ -79,9 +79,9 @@ func (u *UI) finishLogin(r *http.Request, a attempt) (secret string, err error) 
 	switch refused := r.FormValue("error"); refused {
 	case "":
 	case "invalid_scope":
-		return "", fmt.Errorf("the login provider refused a scope: %s: an operator allows it at the provider, or sets `--login-scopes`", r.FormValue("error_description"))
+		return "", fmt.Errorf("the login provider rejected a scope: %s: ask an operator to allow it at the provider or to change `--login-scopes`", r.FormValue("error_description"))
 	default:
-		return "", fmt.Errorf("the login provider refused the login: %s %s", refused, r.FormValue("error_description"))
+		return "", fmt.Errorf("the login provider rejected the login: %s %s", refused, r.FormValue("error_description"))
 	}
 	err = u.signIn.Finish(r.Context(), callback(r), r.FormValue("state"), r.FormValue("code"), a.Attempt, func(token string) error {
 		t, err := u.api.ExchangeToken(r.Context(), api.ExchangeRequest{IDToken: token})

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"slices"
@@ -123,11 +124,17 @@ type column struct {
 	Number, Minor bool
 }
 
+// displayTitles maps column names to the headings that pages show. Exports keep the column names, because scripts depend on them.
+var displayTitles = map[string]string{
+	"Id": "ID", "Ids": "IDs", "Answer": "Response", "Program": "Client", "Programs": "Binaries", "Before": "Previously",
+	"Copies": "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",
+}
+
 // Shown returns the columns that have a value in at least one row.
 func (t *Table) Shown() (shown []column) {
 	for i, title := range t.Columns {
 		if row := slices.IndexFunc(t.Rows, func(row []Cell) bool { return !row[i].Empty() }); row >= 0 {
-			shown = append(shown, column{i, title, t.Rows[row][i].Number, slices.Contains(t.Minor, title)})
+			shown = append(shown, column{i, cmp.Or(displayTitles[title], title), t.Rows[row][i].Number, slices.Contains(t.Minor, title)})
 		}
 	}
 	return shown

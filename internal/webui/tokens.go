@@ -31,8 +31,8 @@ type tokensView struct {
 // Roles returns the choices for a new token.
 func (tokensView) Roles() []tag {
 	return []tag{
-		{string(catalog.RolePusher), "changes packages"}, {string(catalog.RoleReader), "sees packages and nodes"},
-		{debuggerRole, "only gets symbols"}, {string(catalog.RoleOperator), "does everything"},
+		{string(catalog.RolePusher), "push and manage packages"}, {string(catalog.RoleReader), "view packages and nodes"},
+		{debuggerRole, "download symbols only"}, {string(catalog.RoleOperator), "full access"},
 	}
 }
 
@@ -96,7 +96,7 @@ func productsCell(products []string, noSources bool) Cell {
 }
 
 func jobRuleTable(rules []api.JobRule) *Table {
-	t := &Table{ID: "trust", Caption: "Logins without a stored token", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims"},
+	t := &Table{ID: "trust", Caption: "Single sign-on and CI trust rules", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims"},
 		Empty: "There are no rules. CI jobs and people can log in with OpenID Connect: see `symkeep cluster trust add --help`."}
 	for _, rule := range rules {
 		claims := render.Pairs(rule.Claims)
@@ -120,12 +120,12 @@ func (u *UI) createToken(r request) (outcome, error) {
 	if text := r.param("days"); text != "" {
 		days, err := strconv.Atoi(text)
 		if err != nil || days < 1 || days > maxTokenDays {
-			return o, badInput("The token cannot expire after %.40q days. Enter a number from 1 to %d, or nothing.", text, maxTokenDays)
+			return o, badInput("%.40q is not a valid number of days. Enter a number from 1 to %d, or leave the field empty.", text, maxTokenDays)
 		}
 		req.Lifetime = int64(days) * day.Milliseconds()
 	}
 	t, err := u.api.CreateToken(r.Context(), req)
-	o.Text, o.Secret = fmt.Sprintf("The token %s is created. Copy it now, because nobody can show it again.", t.Label), t.Secret
+	o.Text, o.Secret = fmt.Sprintf("Created the token %s. Copy it now, because it will not be shown again.", t.Label), t.Secret
 	if t.Warning != "" {
 		o.Text += " " + sentence(t.Warning)
 	}
@@ -139,7 +139,7 @@ func (u *UI) revokeToken(r request) (outcome, error) {
 	o := outcome{Next: tokensPath}
 	got, err := u.api.RevokeTokens(r.Context(), api.RevokeRequest{Tokens: []string{r.param("token")}})
 	for _, t := range got.Revoked {
-		o.Text = fmt.Sprintf("The token %s is revoked.", t.Label)
+		o.Text = fmt.Sprintf("Revoked the token %s.", t.Label)
 	}
 	return o, err
 }

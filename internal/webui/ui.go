@@ -154,7 +154,7 @@ func (r request) list(name string) []string {
 // requireField returns an error if a form lacks a field whose empty value would delete a setting.
 func (r request) requireField(name string) error {
 	if !r.Form.Has(name) {
-		return badForm(http.StatusBadRequest, "The form has no field %q.", name)
+		return badForm(http.StatusBadRequest, "The form is missing the %q field.", name)
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (u *UI) page(f pageFunc) http.HandlerFunc {
 		case r.URL.Path == Root:
 			http.Redirect(w, r, releasesPath, http.StatusSeeOther)
 		default:
-			u.fail(w, r, who, &api.Error{Status: http.StatusForbidden, Message: "This page needs a token that may read all products and their sources."})
+			u.fail(w, r, who, &api.Error{Status: http.StatusForbidden, Message: "This page requires a token that can read all products and their source files."})
 		}
 	}
 }
@@ -211,11 +211,11 @@ func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err 
 		return
 	}
 	if p.Status == http.StatusInternalServerError {
-		u.log.Error("page not shown", "route", r.URL.Path, "err", err)
+		u.log.Error("cannot render page", "route", r.URL.Path, "err", err)
 	}
 	if err := u.render(w, r, who, p); err != nil {
-		u.log.Error("page not shown", "route", r.URL.Path, "err", err)
-		http.Error(w, "internal error; the server's log has the details", http.StatusInternalServerError)
+		u.log.Error("cannot render page", "route", r.URL.Path, "err", err)
+		http.Error(w, "internal error; see the server log for details", http.StatusInternalServerError)
 	}
 }
 
@@ -252,5 +252,5 @@ func badInput(format string, args ...any) error {
 }
 
 func (u *UI) unknown(r request) (*Page, error) {
-	return nil, &api.Error{Status: http.StatusNotFound, Message: "There is no page " + r.URL.Path + "."}
+	return nil, &api.Error{Status: http.StatusNotFound, Message: "There is no page at " + r.URL.Path + "."}
 }

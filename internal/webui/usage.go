@@ -28,7 +28,7 @@ func (u *UI) usage(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	disks := &Table{ID: "disks", Caption: "Disks", Columns: []string{"Node", "Used", "Free", "Growth per day", "Full on"}, Empty: "No node has answered."}
+	disks := &Table{ID: "disks", Caption: "Disks", Columns: []string{"Node", "Used", "Free", "Growth per day", "Full on"}, Empty: "None of the nodes responded."}
 	for _, d := range use.Disks {
 		row := []Cell{text(d.Node), bytesCell(d.Used), bytesCell(d.Avail), text("not known yet"), {}}
 		if g := d.Growth; g != nil {
@@ -45,7 +45,7 @@ func (u *UI) usage(r request) (*Page, error) {
 		}
 		return []Cell{productCell(p), text(p.Branch).withLink(packagesWith(url.Values{"product": {p.Product}, "branch": {p.Branch}}))}
 	})
-	months := usageTable("months", "Months in which packages were pushed", use.Months, []string{"Month"}, monthCells)
+	months := usageTable("months", "By month pushed", use.Months, []string{"Month"}, monthCells)
 	return &Page{Title: "Storage", Template: "usage", Content: usageView{use, counted(use.At)}, Tables: []*Table{productTable(use.Products), branches, months, disks}}, nil
 }
 

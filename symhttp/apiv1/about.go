@@ -18,9 +18,9 @@ import (
 func About(s *symhttp.Server) symhttp.Group {
 	document := sync.OnceValues(func() (json.RawMessage, error) { return describe(s) })
 	return group(
-		symhttp.Get("/api/v1/openapi.json", reader, symhttp.Show(func(context.Context) (json.RawMessage, error) { return document() }), "return this description of the API").Filtered(),
-		symhttp.Get("/api/v1/findings", reader, symhttp.Show(listFindings), "list the codes of findings").Filtered(),
-		symhttp.Get("/api/v1/whoami", reader, symhttp.Show(whoami), "show the role and the label of the token in the request").Filtered(),
+		symhttp.Get("/api/v1/openapi.json", reader, symhttp.Show(func(context.Context) (json.RawMessage, error) { return document() }), "return this OpenAPI document").Filtered(),
+		symhttp.Get("/api/v1/findings", reader, symhttp.Show(listFindings), "list all finding codes").Filtered(),
+		symhttp.Get("/api/v1/whoami", reader, symhttp.Show(whoami), "show the role and label of the caller's token").Filtered(),
 	)
 }
 

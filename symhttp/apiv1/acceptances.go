@@ -22,8 +22,8 @@ func Acceptances(node GapAcceptor) symhttp.Group {
 	list := symhttp.Query(h.list, openapi.InQuery[string]("product", "name of the product"))
 	return group(
 		symhttp.Get("/api/v1/releases/accepted", reader, list, "list the accepted gaps of a product").Filtered(),
-		symhttp.Post("/api/v1/releases/accept", pusher, symhttp.AuditBody, symhttp.Change(h.accept), "accept gaps by pattern, or those of a version and its descendants"),
-		symhttp.Post("/api/v1/releases/withdraw", pusher, symhttp.AuditBody, symhttp.Change(h.withdraw), "withdraw acceptances"),
+		symhttp.Post("/api/v1/releases/accept", pusher, symhttp.AuditBody, symhttp.Change(h.accept), "accept gaps that match a pattern, or specific gaps in a version and its successors"),
+		symhttp.Post("/api/v1/releases/withdraw", pusher, symhttp.AuditBody, symhttp.Change(h.withdraw), "stop accepting previously accepted gaps"),
 	)
 }
 

@@ -29,15 +29,15 @@ func Backup(node BackupSource) symhttp.Group {
 	h := backups{node}
 	return group(
 		symhttp.Route{Method: "GET", Path: "/api/v1/backup", Role: operator, Audit: symhttp.AuditRequest, Handler: download(h.backup), Summary: "download the catalog as a backup file"},
-		symhttp.Get("/api/v1/blobs/*", operator, download(h.packedBlob, digestParam), "download the packed bytes of a blob"),
-		symhttp.Post("/api/v1/blobs", operator, symhttp.AuditRefusal, symhttp.Change(h.blobStates), "show the packed hash of blobs, and which members store them"),
+		symhttp.Get("/api/v1/blobs/*", operator, download(h.packedBlob, digestParam), "download a blob in its stored, compressed form"),
+		symhttp.Post("/api/v1/blobs", operator, symhttp.AuditRefusal, symhttp.Change(h.blobStates), "show the hash of each compressed blob and the nodes that store it"),
 	)
 }
 
 // SavedBackups returns the route at which a client reports a complete backup.
 func SavedBackups(record func(context.Context) error) symhttp.Group {
 	saved := symhttp.Show(func(ctx context.Context) (symhttp.Done, error) { return symhttp.Done{}, record(ctx) })
-	return group(symhttp.Post("/api/v1/backup/saved", operator, symhttp.AuditRequest, saved, "report that the catalog and all blobs are saved"))
+	return group(symhttp.Post("/api/v1/backup/saved", operator, symhttp.AuditRequest, saved, "record that a backup of the catalog and all blobs has completed"))
 }
 
 type backups struct{ node BackupSource }
@@ -108,12 +108,12 @@ func (h backups) openVerified(rq *symhttp.Request, d catalog.Digest) (deliver.Bl
 		b.Close()
 		h.node.Suspect(d, err)
 	}
-	return nil, fmt.Errorf("blob %s: the copy of this node is damaged, and the node fetches another copy: %w", d, catalog.ErrUnavailable)
+	return nil, fmt.Errorf("blob %s: this node's replica is corrupt and is being replaced: %w", d, catalog.ErrUnavailable)
 }
 
 func (h backups) blobStates(ctx context.Context, r api.BlobsRequest) (api.BlobsResponse, error) {
 	if len(r.Digests) > api.MaxHave {
-		return api.BlobsResponse{}, symhttp.Refuse(http.StatusBadRequest, "%d digests, at most %d are accepted", len(r.Digests), api.MaxHave)
+		return api.BlobsResponse{}, symhttp.Refuse(http.StatusBadRequest, "the request lists %d digests, but the limit is %d", len(r.Digests), api.MaxHave)
 	}
 	v, err := h.node.BlobStates(ctx, r.Digests)
 	return api.BlobsResponse{Blobs: v}, err
@@ -136,5 +136,5 @@ func BlobRepair(repair func(ctx context.Context, d catalog.Digest, packed io.Rea
 	}
 	anySize := func(*symhttp.Request) (answered bool, err error) { return false, nil }
 	handler := symhttp.Content(put, anySize, digestParam)
-	return group(symhttp.Put("/api/v1/blobs/*", operator, symhttp.AuditRequest, handler, "upload the packed bytes of a lost blob"))
+	return group(symhttp.Put("/api/v1/blobs/*", operator, symhttp.AuditRequest, handler, "restore a lost blob by uploading its compressed form"))
 }

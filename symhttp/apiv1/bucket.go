@@ -21,7 +21,7 @@ type BucketSettings interface {
 func Bucket(node BucketSettings) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/bucket", operator, symhttp.Show(node.ShowBucket), "show the bucket and the age of the backup"),
-		symhttp.Post("/api/v1/bucket/set", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.SetBucket)), "test a bucket from every node, and use it"),
+		symhttp.Post("/api/v1/bucket/set", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.SetBucket)), "test a bucket from every node and start using it"),
 		symhttp.Post("/api/v1/bucket/remove", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.RemoveBucket)), "stop using the bucket"),
 		symhttp.Post("/api/v1/bucket/take-over", operator, symhttp.AuditRequest, symhttp.Show(node.TakeOverBucket), "make this cluster the owner of the bucket"),
 		symhttp.Post("/api/v1/bucket/backup", operator, symhttp.AuditRequest, symhttp.Show(node.StartBucketBackup), "start a backup to the bucket"),
@@ -38,8 +38,8 @@ type bucketChain interface {
 // BucketChain returns the routes of /api/v1/bucket that need the chain of backups.
 func BucketChain(node bucketChain) symhttp.Group {
 	return group(
-		symhttp.Post("/api/v1/bucket/take-over/despite-newer", operator, symhttp.AuditRequest, symhttp.Show(node.TakeOverDespiteNewer), "take the bucket over although a newer backup has other packages"),
-		symhttp.Post("/api/v1/bucket/discard", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.DiscardBackup)), "delete a backup that a take-over has kept"),
+		symhttp.Post("/api/v1/bucket/take-over/despite-newer", operator, symhttp.AuditRequest, symhttp.Show(node.TakeOverDespiteNewer), "take over the bucket even though a newer backup contains different packages"),
+		symhttp.Post("/api/v1/bucket/discard", operator, symhttp.AuditRequest, symhttp.Strict(symhttp.Change(node.DiscardBackup)), "delete a backup that was preserved during a takeover"),
 		symhttp.Post("/api/v1/bucket/compare/all", operator, symhttp.AuditRequest, symhttp.Show(node.StartBucketProof), "start a comparison that reads every object"),
 	)
 }

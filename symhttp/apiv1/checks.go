@@ -25,9 +25,9 @@ func Checks(node Checker) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/cluster/check", reader, symhttp.Show(node.CheckCluster), "check the cluster for problems"),
 		symhttp.Post("/api/v1/cluster/alarms/clear", operator, symhttp.AuditBody, symhttp.Change(symhttp.WithoutResult(node.ClearAlarms)), "clear alarms"),
-		symhttp.Get("/api/v1/cluster/audit", operator, symhttp.Query(h.auditLog, auditParam), "list the latest changes and refused requests"),
+		symhttp.Get("/api/v1/cluster/audit", operator, symhttp.Query(h.auditLog, auditParam), "list recent changes and rejected requests from the audit log"),
 		symhttp.Get("/api/v1/cluster/repl", reader, symhttp.Show(node.ReplStatus), "show the progress of repair and scrub on each node"),
-		symhttp.Post("/api/v1/cluster/repl", operator, symhttp.AuditBody, symhttp.Change(node.SetRepl), "change the settings of repair and scrub, or start a scrub"),
+		symhttp.Post("/api/v1/cluster/repl", operator, symhttp.AuditBody, symhttp.Change(node.SetRepl), "change the repair and scrub settings, or start a scrub"),
 	)
 }
 

@@ -26,7 +26,7 @@ type FileSender interface {
 func Downloads(node PackageTable, sender FileSender) symhttp.Group {
 	h := downloads{node, sender}
 	number := openapi.InPath[int]("no", "number of a file in the package")
-	return group(symhttp.Get("/api/v1/packages/*/files/*", reader, download(h.file, packageParam, number), "download a file of a good package").Filtered())
+	return group(symhttp.Get("/api/v1/packages/*/files/*", reader, download(h.file, packageParam, number), "download one file from a good package").Filtered())
 }
 
 type downloads struct {
@@ -41,7 +41,7 @@ func (h downloads) file(rq *symhttp.Request) error {
 	}
 	no, err := strconv.Atoi(rq.Args[1])
 	if err != nil || no < 0 || no >= catalog.MaxFiles {
-		return symhttp.Refuse(http.StatusBadRequest, "file %q: wanted its number in the package, from 0", symhttp.Clip(rq.Args[1]))
+		return symhttp.Refuse(http.StatusBadRequest, "invalid file number %q: files in a package are numbered from 0", symhttp.Clip(rq.Args[1]))
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()
@@ -50,7 +50,7 @@ func (h downloads) file(rq *symhttp.Request) error {
 		return err
 	}
 	if p.State != catalog.StateGood {
-		return fmt.Errorf("package %s is %s: nodes send only the files of good packages: %w", id, p.State, catalog.ErrConflict)
+		return fmt.Errorf("package %s is %s: only good packages can be downloaded: %w", id, p.State, catalog.ErrConflict)
 	}
 	page, err := h.node.ListFiles(ctx, id, no-1, 1)
 	if err != nil {
@@ -61,7 +61,7 @@ func (h downloads) file(rq *symhttp.Request) error {
 	}
 	f := page.Files[0]
 	if access.ScopeOf(ctx).NoSources && (f.Source != "" || f.Kind.MayBeSource()) {
-		return fmt.Errorf("file %d of package %s may be source code, which needs a token that may read sources: %w", no, id, api.ErrRefused)
+		return fmt.Errorf("file %d of package %s may contain source code, so it requires a token with source access: %w", no, id, api.ErrRefused)
 	}
 	return h.sender.SendFile(rq.RequestCtx, catalog.Candidate{Package: id, File: f.No, Name: symid.BaseName(f.Path), Digest: f.SHA256, State: p.State})
 }

@@ -42,8 +42,8 @@ func Find(node Explainer, uploaded FileReader, served ServedFiles) symhttp.Group
 	h := finder{node, uploaded, served}
 	return group(
 		symhttp.Get("/api/v1/find", reader, symhttp.Query(h.find, findParams...), "show which nodes serve a key, or why it is not served").Filtered(),
-		symhttp.Post("/api/v1/find", reader, symhttp.AuditRefusal, symhttp.Change(h.findAll), "show this for many keys").Filtered(),
-		symhttp.Post("/api/v1/find/file", reader, symhttp.AuditRefusal, symhttp.Draining(symhttp.Content(h.findFile, earlyFile, findFileParams...)), "show which keys of a dump, crash report, log, symbol file or program are served, or why not").Filtered(),
+		symhttp.Post("/api/v1/find", reader, symhttp.AuditRefusal, symhttp.Change(h.findAll), "look up several keys in one request").Filtered(),
+		symhttp.Post("/api/v1/find/file", reader, symhttp.AuditRefusal, symhttp.Draining(symhttp.Content(h.findFile, earlyFile, findFileParams...)), "check whether symbols are available for a crash dump, crash report, log, symbol file or binary").Filtered(),
 	)
 }
 
@@ -56,7 +56,7 @@ func FindAs(node Explainer, served ServedFiles, scopeOf func(ctx context.Context
 		}
 		return finder{node: node, served: served}.findAll(access.WithScope(ctx, scope), r.FindRequest)
 	}
-	return group(symhttp.Post("/api/v1/find/as", operator, symhttp.AuditRefusal, symhttp.Change(find), "show which keys a token gets"))
+	return group(symhttp.Post("/api/v1/find/as", operator, symhttp.AuditRefusal, symhttp.Change(find), "look up keys with the permissions of another token"))
 }
 
 type finder struct {
@@ -69,9 +69,9 @@ type finder struct {
 const maxQuery = 4096
 
 var findParams = []openapi.Param{
-	openapi.InQuery[string]("q", "a key: a lookup path, URL or id").Required(),
+	openapi.InQuery[string]("q", "a key: a lookup path, URL or ID").Required(),
 	openapi.InQuery[string]("name", "name of the file, for keys without a name"),
-	openapi.InQuery[bool]("behind", "answer even if this node may be out of date"),
+	openapi.InQuery[bool]("behind", "return a result even if this node may be out of date"),
 }
 
 func (h finder) find(ctx context.Context, rq *symhttp.Request) (api.FindResponse, error) {
@@ -90,7 +90,7 @@ func (h finder) find(ctx context.Context, rq *symhttp.Request) (api.FindResponse
 // them.
 func (h finder) findAll(ctx context.Context, r api.FindRequest) (api.FindAnswers, error) {
 	if n := len(r.Queries); n == 0 || n > api.MaxFindQueries {
-		return api.FindAnswers{}, symhttp.Refuse(http.StatusBadRequest, "%d queries in one request, wanted 1 to %d", n, api.MaxFindQueries)
+		return api.FindAnswers{}, symhttp.Refuse(http.StatusBadRequest, "the request contains %d queries, expected 1 to %d", n, api.MaxFindQueries)
 	}
 	for i, q := range r.Queries {
 		r.Queries[i].Q = access.Redact(q.Q) // people copy URLs of debuggers
@@ -126,10 +126,10 @@ func (h finder) findKeys(ctx context.Context, r api.FindRequest) ([]api.FindResp
 
 func checkQuery(q api.FindQuery) error {
 	if q.Q == "" || len(q.Q) > maxQuery {
-		return symhttp.Refuse(http.StatusBadRequest, "query of %d bytes: wanted a lookup path or an id, at most %d bytes", len(q.Q), maxQuery)
+		return symhttp.Refuse(http.StatusBadRequest, "the query is %d bytes long: expected a lookup path or ID of at most %d bytes", len(q.Q), maxQuery)
 	}
 	if len(q.Name) > symid.MaxName {
-		return symhttp.Refuse(http.StatusBadRequest, "name of %d bytes: wanted a file name of at most %d", len(q.Name), symid.MaxName)
+		return symhttp.Refuse(http.StatusBadRequest, "the file name is %d bytes long, but the limit is %d", len(q.Name), symid.MaxName)
 	}
 	return nil
 }

@@ -55,11 +55,11 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 	}
 	switch {
 	case len(f.Name) > symid.MaxName:
-		return f, symhttp.Refuse(http.StatusBadRequest, "name of %d bytes: wanted a file name of at most %d", len(f.Name), symid.MaxName)
+		return f, symhttp.Refuse(http.StatusBadRequest, "the file name is %d bytes long, but the limit is %d", len(f.Name), symid.MaxName)
 	case f.Size == 0:
-		return f, symhttp.Refuse(http.StatusBadRequest, "body is empty, wanted the bytes of a file")
+		return f, symhttp.Refuse(http.StatusBadRequest, "the request body is empty: send the contents of a file")
 	case f.Size > api.MaxFindFile:
-		return f, symhttp.Refuse(http.StatusRequestEntityTooLarge, "file of %d bytes, but the server accepts at most %d: `symkeep %s FILE` reads it on your machine", f.Size, api.MaxFindFile, command)
+		return f, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the file is %d bytes, but the server accepts at most %d: use `symkeep %s FILE` to read it on your machine", f.Size, api.MaxFindFile, command)
 	}
 	return f, nil
 }
@@ -67,7 +67,7 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 // reportFile looks up the keys of a file in several calls, each with a part of the keys.
 func (h finder) reportFile(ctx context.Context, name string, s dumps.Subject) (api.FileReport, error) {
 	if n := len(s.Queries); n > MaxFileKeys {
-		return api.FileReport{}, fmt.Errorf("%s: %d keys, but the server looks up at most %d: `symkeep find FILE` accepts more: %w", name, n, MaxFileKeys, catalog.ErrInvalid)
+		return api.FileReport{}, fmt.Errorf("%s: the file contains %d keys, but the server looks up at most %d: use `symkeep find FILE` instead: %w", name, n, MaxFileKeys, catalog.ErrInvalid)
 	}
 	return s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
 		for i := range part {

@@ -28,14 +28,14 @@ type Maintainer interface {
 func Maintenance(node Maintainer) symhttp.Group {
 	h := maintenance{node}
 	return group(
-		symhttp.Post("/api/v1/cluster/maintenance", operator, symhttp.AuditBody, onMember(node.MaintainMember), "announce that a member will be away"),
+		symhttp.Post("/api/v1/cluster/maintenance", operator, symhttp.AuditBody, onMember(node.MaintainMember), "start or end a maintenance window for a node"),
 		symhttp.Post("/api/v1/cluster/transfer-leader", operator, symhttp.AuditBody, symhttp.Change(symhttp.WithoutResult(node.TransferLeader)), "transfer leadership to another voter"),
-		symhttp.Get("/api/v1/cluster/layout", reader, symhttp.Show(h.showLayout), "show the layout, which assigns copies to members"),
-		symhttp.Post("/api/v1/cluster/layout/plan", reader, symhttp.AuditRefusal, symhttp.Change(node.PlanLayout), "compute which copies a change of the layout would move"),
+		symhttp.Get("/api/v1/cluster/layout", reader, symhttp.Show(h.showLayout), "show the layout, which assigns replicas to nodes"),
+		symhttp.Post("/api/v1/cluster/layout/plan", reader, symhttp.AuditRefusal, symhttp.Change(node.PlanLayout), "preview which replicas a layout change would move"),
 		symhttp.Post("/api/v1/cluster/layout/apply", operator, symhttp.AuditBody, symhttp.Change(node.ApplyLayout), "change the layout"),
 		symhttp.Get("/api/v1/cluster/feature", reader, symhttp.Show(node.FeatureStatus), "show the feature level in use"),
 		symhttp.Post("/api/v1/cluster/feature", operator, symhttp.AuditBody, symhttp.Change(node.RaiseFeature), "raise the feature level"),
-		symhttp.Post("/api/v1/cluster/keys", operator, symhttp.AuditRequest, symhttp.Change(node.ChangeKeys), "run the next step of a change of the cluster key"),
+		symhttp.Post("/api/v1/cluster/keys", operator, symhttp.AuditRequest, symhttp.Change(node.ChangeKeys), "run the next step of a cluster key change"),
 	)
 }
 

@@ -22,10 +22,10 @@ type Membership interface {
 func Members(node Membership) symhttp.Group {
 	h := members{node}
 	return group(
-		symhttp.Post("/api/v1/cluster/join", operator, symhttp.AuditBody, symhttp.Change(symhttp.WithoutResult(h.joinCluster)), "let a new node join a cluster"),
-		symhttp.Post("/api/v1/cluster/leave", operator, symhttp.AuditRequest, symhttp.Query(h.leaveCluster, leaveParam), "let this node leave its cluster"),
+		symhttp.Post("/api/v1/cluster/join", operator, symhttp.AuditBody, symhttp.Change(symhttp.WithoutResult(h.joinCluster)), "make this node join a cluster"),
+		symhttp.Post("/api/v1/cluster/leave", operator, symhttp.AuditRequest, symhttp.Query(h.leaveCluster, leaveParam), "make this node leave its cluster"),
 		symhttp.Post("/api/v1/cluster/remove", operator, symhttp.AuditBody, onMember(node.RemoveMember), "remove a member"),
-		symhttp.Post("/api/v1/cluster/drain", operator, symhttp.AuditBody, onMember(node.DrainMember), "move the copies of a member to other members"),
+		symhttp.Post("/api/v1/cluster/drain", operator, symhttp.AuditBody, onMember(node.DrainMember), "move a node's replicas to other nodes"),
 	)
 }
 
@@ -36,21 +36,21 @@ const maxJoinAddrs = 64
 
 func (h members) joinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
 	if n := len(r.Addrs); n == 0 || n > maxJoinAddrs {
-		return symhttp.Refuse(http.StatusBadRequest, "%d gossip addresses, wanted 1 to %d", n, maxJoinAddrs)
+		return symhttp.Refuse(http.StatusBadRequest, "the request lists %d gossip addresses, expected 1 to %d", n, maxJoinAddrs)
 	}
 	return h.node.JoinCluster(ctx, r)
 }
 
-var leaveParam = openapi.InQuery[string]("node", "name of the node that gets the request, as a safeguard").Required()
+var leaveParam = openapi.InQuery[string]("node", "name of the node that receives the request, as a safeguard").Required()
 
 // leaveCluster has this node leave, if the request names it.
 func (h members) leaveCluster(ctx context.Context, rq *symhttp.Request) (symhttp.Done, error) {
 	name, self := rq.Query(leaveParam.Name), rq.Server.Config().Node
 	if name == "" {
-		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "no node named: wanted ?node=%s, the name of this node", self)
+		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "no node specified: add ?node=%s to confirm that this node should leave", self)
 	}
 	if name != self {
-		return symhttp.Done{}, fmt.Errorf("this is node %s, but the request says that node %s is to leave: send it to the address of that node: %w", self, symhttp.Clip(name), api.ErrWrongServer)
+		return symhttp.Done{}, fmt.Errorf("this is node %s, but the request asks node %s to leave: send it to that node instead: %w", self, symhttp.Clip(name), api.ErrWrongServer)
 	}
 	return symhttp.Done{}, h.node.LeaveCluster(ctx)
 }
@@ -59,7 +59,7 @@ func (h members) leaveCluster(ctx context.Context, rq *symhttp.Request) (symhttp
 func onMember(f func(context.Context, api.NodeRequest) error) symhttp.Handler {
 	return symhttp.Change(symhttp.WithoutResult(func(ctx context.Context, r api.NodeRequest) error {
 		if r.Node == "" {
-			return symhttp.Refuse(http.StatusBadRequest, "no node named: wanted the id or the name of a member")
+			return symhttp.Refuse(http.StatusBadRequest, "no node specified: pass the ID or name of a cluster member")
 		}
 		return f(ctx, r)
 	}))

@@ -21,7 +21,7 @@ type MissingSymbols interface {
 func Missing(node MissingSymbols) symhttp.Group {
 	h := missing{node}
 	return group(
-		symhttp.Get("/api/v1/missing", reader, symhttp.Query(h.listMissing, missingParams...), "list symbols that debuggers requested and no package has"),
+		symhttp.Get("/api/v1/missing", reader, symhttp.Query(h.listMissing, missingParams...), "list missing symbols that debuggers have requested"),
 		symhttp.Post("/api/v1/missing/ignore", operator, symhttp.AuditBody, symhttp.Change(node.IgnoreModules), "change which names the list of missing symbols ignores"),
 	)
 }
@@ -30,8 +30,8 @@ type missing struct{ node MissingSymbols }
 
 var missingParams = []openapi.Param{
 	openapi.InQuery[string]("name", "part of a file name, or a pattern such as `app*.pdb`"),
-	openapi.InQuery[string]("since", "first day whose requests count, such as 2026-12-31; 30 days ago by default"),
-	openapi.InQuery[string]("until", "last day whose requests count; today by default"),
+	openapi.InQuery[string]("since", "first day to include, such as 2026-12-31; 30 days ago by default"),
+	openapi.InQuery[string]("until", "last day to include; today by default"),
 	openapi.InQuery[int]("limit", "1 to 1000 symbols, 100 by default"),
 	openapi.InQuery[bool]("ignored", "also list symbols with ignored names"),
 }
@@ -45,7 +45,7 @@ func (h missing) listMissing(ctx context.Context, rq *symhttp.Request) (api.Miss
 			continue
 		}
 		if *day, err = time.Parse(time.DateOnly, text); err != nil {
-			return api.MissingSymbols{}, symhttp.Refuse(http.StatusBadRequest, "%s %q: wanted a day such as 2026-12-31", name, symhttp.Clip(text))
+			return api.MissingSymbols{}, symhttp.Refuse(http.StatusBadRequest, "%s %q: expected a date such as 2026-12-31", name, symhttp.Clip(text))
 		}
 	}
 	if q.Limit, err = rq.Number("limit", api.DefaultMissing, 1, api.MaxMissing); err != nil {

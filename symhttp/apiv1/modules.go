@@ -23,9 +23,9 @@ type ModuleIndex interface {
 func Modules(node ModuleIndex) symhttp.Group {
 	h := modules{node}
 	return group(
-		symhttp.Get("/api/v1/modules", reader, symhttp.Query(h.listModules, modulesParams...), "list names of files").Filtered(),
-		symhttp.Get("/api/v1/modules/*", reader, symhttp.Query(h.showModule, moduleParams...), "list the builds of a file name, the newest first").Filtered(),
-		symhttp.Get("/api/v1/files", reader, symhttp.Query(h.searchFiles, searchParams...), "search for parts of file names and beginnings of ids").Filtered(),
+		symhttp.Get("/api/v1/modules", reader, symhttp.Query(h.listModules, modulesParams...), "list file names").Filtered(),
+		symhttp.Get("/api/v1/modules/*", reader, symhttp.Query(h.showModule, moduleParams...), "list the builds of a file, newest first").Filtered(),
+		symhttp.Get("/api/v1/files", reader, symhttp.Query(h.searchFiles, searchParams...), "search for files by partial name or ID prefix").Filtered(),
 	)
 }
 
@@ -35,7 +35,7 @@ type modules struct{ node ModuleIndex }
 const maxNames = 500
 
 var modulesParams = []openapi.Param{
-	openapi.InQuery[string]("prefix", "beginning of the names"),
+	openapi.InQuery[string]("prefix", "file name prefix"),
 	openapi.InQuery[int]("limit", "1 to 500 names, 20 by default"),
 }
 
@@ -48,8 +48,8 @@ func (h modules) listModules(ctx context.Context, rq *symhttp.Request) (api.Modu
 }
 
 var moduleParams = []openapi.Param{
-	openapi.InPath[string]("name", "name of a program or library"),
-	openapi.InQuery[catalog.PackageID]("before", "`next` of the previous page"),
+	openapi.InPath[string]("name", "name of an executable or library"),
+	openapi.InQuery[catalog.PackageID]("before", "the `next` value from the previous page"),
 	openapi.InQuery[int]("limit", "1 to 500 builds, 50 by default"),
 }
 
@@ -70,7 +70,7 @@ func (h modules) showModule(ctx context.Context, rq *symhttp.Request) (page api.
 }
 
 var searchParams = []openapi.Param{
-	openapi.InQuery[string]("search", "part of a name, or at least the first 4 digits of an id, in any case"),
+	openapi.InQuery[string]("search", "part of a name, or at least the first 4 digits of an ID (case-insensitive)"),
 	openapi.InQuery[int]("limit", "1 to 500 names and files, 20 by default"),
 }
 

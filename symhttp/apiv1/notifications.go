@@ -25,12 +25,12 @@ type Notifier interface {
 // Notifications returns the routes for mail and other notifications.
 func Notifications(node Notifier) symhttp.Group {
 	return group(
-		symhttp.Get("/api/v1/cluster/mail", reader, symhttp.Show(node.ShowMail), "show who gets mail"),
-		symhttp.Post("/api/v1/cluster/mail", operator, symhttp.AuditBody, symhttp.Change(node.SetMail), "change who gets mail"),
-		symhttp.Get("/api/v1/cluster/notify", operator, symhttp.Show(node.ShowNotifyRules), "list rules for notifications"),
-		symhttp.Post("/api/v1/cluster/notify", operator, symhttp.AuditRequest, symhttp.Change(node.SetNotifyRule), "add or replace a rule for notifications"),
-		symhttp.Post("/api/v1/cluster/notify/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveNotifyRule), "remove a rule for notifications"),
-		symhttp.Get("/api/v1/cluster/notify/queue", reader, symhttp.Show(node.NotifyQueue), "list notifications that wait or failed for good"),
+		symhttp.Get("/api/v1/cluster/mail", reader, symhttp.Show(node.ShowMail), "show the email settings"),
+		symhttp.Post("/api/v1/cluster/mail", operator, symhttp.AuditBody, symhttp.Change(node.SetMail), "change the email settings"),
+		symhttp.Get("/api/v1/cluster/notify", operator, symhttp.Show(node.ShowNotifyRules), "list notification rules"),
+		symhttp.Post("/api/v1/cluster/notify", operator, symhttp.AuditRequest, symhttp.Change(node.SetNotifyRule), "add or replace a notification rule"),
+		symhttp.Post("/api/v1/cluster/notify/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveNotifyRule), "remove a notification rule"),
+		symhttp.Get("/api/v1/cluster/notify/queue", reader, symhttp.Show(node.NotifyQueue), "list notifications that are queued or have permanently failed"),
 		symhttp.Post("/api/v1/cluster/notify/retry", operator, symhttp.AuditBody, symhttp.Change(node.RetryNotices), "retry notifications now"),
 		symhttp.Post("/api/v1/cluster/notify/test", operator, symhttp.AuditBody, symhttp.Change(node.TestNotify), "send a test notification from this node"),
 	)

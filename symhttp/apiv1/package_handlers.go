@@ -11,7 +11,7 @@ import (
 	"symkeep/symhttp/openapi"
 )
 
-var packageParam = openapi.InPath[catalog.PackageID]("id", "id of a package")
+var packageParam = openapi.InPath[catalog.PackageID]("id", "package ID")
 
 // onPackage returns a handler that passes the package id in the path to f, and sends the result. f reads params from the request.
 func onPackage[T any](f func(context.Context, *symhttp.Request, catalog.PackageID) (T, error), params ...openapi.Param) symhttp.Handler {

@@ -35,15 +35,15 @@ type PackageTable interface {
 func Packages(node PackageTable) symhttp.Group {
 	h := packages{node}
 	return group(
-		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, the newest first").Filtered(),
-		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.packageStatus, waitParam), "show state, verdict and findings of a package").Filtered(),
+		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, newest first").Filtered(),
+		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.packageStatus, waitParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
-		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "delete a package and its files for good"),
+		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "permanently delete a package and its files"),
 		symhttp.Post("/api/v1/packages/*/pin", pusher, symhttp.AuditBody, withReason(node.PinPackage), "pin a package, so that it cannot be deleted"),
 		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UnpinPackage)), "unpin a package, so that it can be deleted"),
-		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "bring a deleted package back"),
+		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "restore a deleted package"),
 		symhttp.Post("/api/v1/packages/*/retry", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.RetryPackage)), "validate a failed or stuck package again"),
 	)
 }
@@ -53,7 +53,7 @@ type packages struct{ node PackageTable }
 // maxWait bounds how long a request waits for a verdict.
 const maxWait = 60 * time.Second
 
-var waitParam = openapi.InQuery[string]("wait", "wait for the verdict up to this duration, such as 30s")
+var waitParam = openapi.InQuery[string]("wait", "how long to wait for the verdict, such as 30s")
 
 // packageStatus stops waiting for the verdict when the server begins to stop.
 func (h packages) packageStatus(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {
@@ -63,7 +63,7 @@ func (h packages) packageStatus(ctx context.Context, rq *symhttp.Request, id cat
 	}
 	wait, err := time.ParseDuration(text)
 	if err != nil || wait < 0 {
-		return api.PackageStatus{}, symhttp.Refuse(http.StatusBadRequest, "wait %q: wanted a duration such as 30s", symhttp.Clip(text))
+		return api.PackageStatus{}, symhttp.Refuse(http.StatusBadRequest, "wait %q: expected a duration such as 30s", symhttp.Clip(text))
 	}
 	wait = min(wait, maxWait)
 	ctx, cancel := context.WithTimeout(rq.WaitContext(), wait+symhttp.CallTimeout)
@@ -72,7 +72,7 @@ func (h packages) packageStatus(ctx context.Context, rq *symhttp.Request, id cat
 }
 
 var filesParams = []openapi.Param{
-	openapi.InQuery[int]("after", "`next` of the previous page"),
+	openapi.InQuery[int]("after", "the `next` value from the previous page"),
 	openapi.InQuery[int]("limit", "1 to 500 files, 500 by default"),
 }
 
@@ -97,18 +97,18 @@ func (h packages) listPackages(ctx context.Context, rq *symhttp.Request) (api.Pa
 }
 
 var packagesParams = []openapi.Param{
-	openapi.InQuery[string]("product", "packages of this product; * stands for any text, here and in `version`, `label` and `by`"),
+	openapi.InQuery[string]("product", "packages of this product; * matches any text, here and in `version`, `label` and `by`"),
 	openapi.InQuery[string]("version", "packages of this version"),
 	openapi.InQuery[catalog.State]("state", "packages in this state: open, committed, good, failed, stuck, trashed, purged or expired"),
 	openapi.InQuery[[]string]("label", "packages with this label, as KEY=VALUE, such as branch=main"),
 	openapi.InQuery[string]("by", "packages that this token, user, user@host or address pushed"),
-	openapi.InQuery[bool]("platforms", "add the platforms of each package"),
-	openapi.InQuery[string]("search", "words in any case: parts of the product, version, branch or tag, or beginnings of the id or of other labels"),
+	openapi.InQuery[bool]("platforms", "include the platforms of each package"),
+	openapi.InQuery[string]("search", "case-insensitive words, each matching part of the product, version, branch or tag, or the start of the package ID or another label"),
 	openapi.InQuery[string]("since", "packages pushed since this day, time, or age such as 7d"),
-	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a day includes all its hours in UTC"),
-	openapi.InQuery[string]("built_before", "packages built before this day, time or age: imported packages by `built_at`, others by their push"),
-	openapi.InQuery[int64]("larger_than", "packages whose files have more than this number of bytes"),
-	openapi.InQuery[catalog.PackageID]("before", "`next` of the previous page"),
+	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a date includes that whole day in UTC"),
+	openapi.InQuery[string]("built_before", "packages built before this day, time or age; uses `built_at` for imported packages and the push time for others"),
+	openapi.InQuery[int64]("larger_than", "packages whose total file size exceeds this number of bytes"),
+	openapi.InQuery[catalog.PackageID]("before", "the `next` value from the previous page"),
 	openapi.InQuery[int]("limit", "1 to 500 packages, 50 by default"),
 }
 
@@ -145,7 +145,7 @@ func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 	for _, label := range args.PeekMulti("label") {
 		k, v, ok := strings.Cut(string(label), "=")
 		if _, twice := q.Labels[k]; !ok || k == "" || twice {
-			return q, symhttp.Refuse(http.StatusBadRequest, "label %q: wanted KEY=VALUE, each key once", symhttp.Clip(string(label)))
+			return q, symhttp.Refuse(http.StatusBadRequest, "label %q: expected KEY=VALUE, with each key used only once", symhttp.Clip(string(label)))
 		}
 		if q.Labels == nil {
 			q.Labels = map[string]string{}
@@ -154,7 +154,7 @@ func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 	}
 	if size := args.Peek("larger_than"); len(size) > 0 {
 		if q.LargerThan, err = strconv.ParseInt(string(size), 10, 64); err != nil || q.LargerThan < 0 {
-			return q, symhttp.Refuse(http.StatusBadRequest, "larger_than %q: wanted a number of bytes", symhttp.Clip(string(size)))
+			return q, symhttp.Refuse(http.StatusBadRequest, "larger_than %q: expected a number of bytes", symhttp.Clip(string(size)))
 		}
 	}
 	if before := args.Peek("before"); len(before) > 0 {

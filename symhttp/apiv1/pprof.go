@@ -25,7 +25,7 @@ const (
 // whose import would add routes without a login to the default server of a program that embeds a node.
 func GoProfiles() symhttp.Group {
 	h := download(new(goProfiles).send, openapi.InPath[string]("kind", profileKinds),
-		openapi.InQuery[int]("seconds", fmt.Sprintf("duration of a cpu profile: %d by default, %d at most", defaultCPUSeconds, maxCPUSeconds)))
+		openapi.InQuery[int]("seconds", fmt.Sprintf("duration of a CPU profile: %d by default, %d at most", defaultCPUSeconds, maxCPUSeconds)))
 	return group(symhttp.Route{
 		Method: "GET", Path: "/api/v1/pprof/*", Role: operator, Audit: symhttp.AuditRequest, Handler: h,
 		Summary: "download a profile of this node for go tool pprof",
@@ -43,13 +43,13 @@ func (p *goProfiles) send(rq *symhttp.Request) (err error) {
 		err = writeCPUProfile(&profile, rq)
 	case "heap", "allocs", "goroutine":
 		if rq.Query("seconds") != "" {
-			return symhttp.Refuse(http.StatusBadRequest, "only the profile cpu has seconds: compare two %s profiles with `go tool pprof -base`", kind)
+			return symhttp.Refuse(http.StatusBadRequest, "the seconds parameter only applies to CPU profiles: compare two %s profiles with `go tool pprof -base`", kind)
 		}
 		p.snapshot.Lock()
 		err = pprof.Lookup(kind).WriteTo(&profile, 0)
 		p.snapshot.Unlock()
 	default:
-		err = symhttp.Refuse(http.StatusBadRequest, "profile %q: wanted %s", symhttp.Clip(kind), profileKinds)
+		err = symhttp.Refuse(http.StatusBadRequest, "unknown profile %q: expected %s", symhttp.Clip(kind), profileKinds)
 	}
 	if err != nil {
 		return err

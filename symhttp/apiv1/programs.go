@@ -22,7 +22,7 @@ type ProgramSource interface {
 // Programs returns the routes from which build machines download symkeep. They need no token, because the program is no secret, and a
 // CI job may need it to get a token.
 func Programs(node ProgramSource) symhttp.Group {
-	system := openapi.InPath[string]("system", "such as linux-amd64, or Linux-x86_64 as uname prints it")
+	system := openapi.InPath[string]("system", "platform, such as linux-amd64, or Linux-x86_64 as uname prints it")
 	send := func(rq *symhttp.Request) error {
 		f, p, err := node.OpenProgram(rq.Server.Context(), rq.Args[0])
 		if err != nil {
@@ -35,7 +35,7 @@ func Programs(node ProgramSource) symhttp.Group {
 		return nil
 	}
 	return group(
-		symhttp.Get("/api/v1/programs", gate.Anybody, symhttp.Show(node.Programs), "list the systems for which this node has the program symkeep"),
-		symhttp.Get(api.ProgramsPath+"*", gate.Anybody, download(send, system), "download the program symkeep"),
+		symhttp.Get("/api/v1/programs", gate.Anybody, symhttp.Show(node.Programs), "list the symkeep executables that can be downloaded from this node"),
+		symhttp.Get(api.ProgramsPath+"*", gate.Anybody, download(send, system), "download the symkeep executable"),
 	)
 }

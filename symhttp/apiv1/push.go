@@ -41,8 +41,8 @@ func Push(node Ingester) symhttp.Group {
 	return group(
 		symhttp.Post("/api/v1/packages", pusher, symhttp.AuditBody, h.openPackage(), "open a package"),
 		symhttp.Post("/api/v1/packages/*/files", pusher, symhttp.AuditRefusal, changePackage(h.addFiles), "add files to a package, and return which blobs to upload"),
-		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, put, "upload the bytes of a file"),
-		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, state, "return the offset at which an interrupted upload continues"),
+		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, put, "upload the contents of a file"),
+		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, state, "return the offset from which to resume an interrupted upload"),
 		symhttp.Put("/api/v1/packages/*/archives/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.addArchive, h.earlyArchive, archiveParams...), "add the files in an archive to a package"),
 		symhttp.Post("/api/v1/packages/*/commit", pusher, symhttp.AuditRefusal, changePackage(h.commitPackage), "commit a package after its files are uploaded"),
 		symhttp.Post("/api/v1/packages/*/lease", pusher, symhttp.AuditRefusal, onPackage(withoutBody(node.RenewLease)), "renew the lease of an open package, so that it does not expire"),
@@ -78,7 +78,7 @@ func productAndVersion(body []byte) []byte {
 
 func (h pushes) addFiles(ctx context.Context, _ *symhttp.Request, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error) {
 	if n := len(r.Files); n > api.MaxFilesPerRequest {
-		return api.AddFilesResponse{}, symhttp.Refuse(http.StatusBadRequest, "%d files in one request, at most %d are accepted", n, api.MaxFilesPerRequest)
+		return api.AddFilesResponse{}, symhttp.Refuse(http.StatusBadRequest, "the request lists %d files, but the limit is %d", n, api.MaxFilesPerRequest)
 	}
 	return h.node.AddFiles(ctx, id, r)
 }

@@ -53,9 +53,9 @@ func archiveOf(rq *symhttp.Request) (ar upload.Archive, err error) {
 	ar.Size = int64(rq.Request.Header.ContentLength())
 	switch {
 	case len(rq.Request.Header.Peek("Transfer-Encoding")) > 0 || ar.Size < 0:
-		return ar, symhttp.Refuse(http.StatusLengthRequired, "archive %q: no Content-Length, wanted the number of bytes that follow", ar.Name)
+		return ar, symhttp.Refuse(http.StatusLengthRequired, "archive %q: the Content-Length header is required", ar.Name)
 	case ar.Size == 0 || ar.Size > catalog.MaxFileBytes:
-		return ar, symhttp.Refuse(http.StatusBadRequest, "archive %q: %d bytes, wanted 1 to %d", ar.Name, ar.Size, catalog.MaxFileBytes)
+		return ar, symhttp.Refuse(http.StatusBadRequest, "archive %q: the size is %d bytes, expected 1 to %d", ar.Name, ar.Size, catalog.MaxFileBytes)
 	}
 	return ar, nil
 }

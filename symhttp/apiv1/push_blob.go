@@ -15,11 +15,11 @@ import (
 )
 
 var (
-	digestParam = openapi.InPath[catalog.Digest]("digest", "SHA-256 of the unpacked bytes in hexadecimal")
+	digestParam = openapi.InPath[catalog.Digest]("digest", "SHA-256 of the uncompressed file, in hexadecimal")
 
 	uploadStateParams = []openapi.Param{
 		packageParam, digestParam,
-		openapi.InHeader[catalog.Digest](api.HeaderUploadPacked, "SHA-256 of the packed file, if packed bytes are sent"),
+		openapi.InHeader[catalog.Digest](api.HeaderUploadPacked, "SHA-256 of the compressed file, if the upload is compressed"),
 	}
 	uploadParams = slices.Concat(uploadStateParams, []openapi.Param{
 		openapi.InHeader[int64](api.HeaderUploadOffset, "offset of the first byte of the body in the file; 0 by default"),
@@ -101,16 +101,16 @@ func uploadOf(rq *symhttp.Request) (upload.Blob, error) {
 	u.Anew = len(rq.Request.Header.Peek(api.HeaderUploadOffset)) == 0
 	u.Size = int64(rq.Request.Header.ContentLength())
 	if len(rq.Request.Header.Peek("Transfer-Encoding")) > 0 || u.Size < 0 {
-		return u, symhttp.Refuse(http.StatusLengthRequired, "blob %s: no Content-Length, wanted the number of bytes that follow", u.Digest)
+		return u, symhttp.Refuse(http.StatusLengthRequired, "blob %s: the Content-Length header is required", u.Digest)
 	}
 	if u.Length, err = lengthHeader(rq, api.HeaderUploadLength, u.Offset+u.Size); err != nil {
 		return u, err
 	}
 	switch {
 	case u.Length == 0 || u.Length > catalog.MaxFileBytes:
-		return u, symhttp.Refuse(http.StatusBadRequest, "blob %s: %d bytes, wanted 1 to %d", u.Digest, u.Length, catalog.MaxFileBytes)
+		return u, symhttp.Refuse(http.StatusBadRequest, "blob %s: the size is %d bytes, expected 1 to %d", u.Digest, u.Length, catalog.MaxFileBytes)
 	case u.Offset > u.Length || u.Size != u.Length-u.Offset:
-		return u, symhttp.Refuse(http.StatusBadRequest, "blob %s: %d bytes from offset %d on, wanted all bytes up to the length %d", u.Digest, u.Size, u.Offset, u.Length)
+		return u, symhttp.Refuse(http.StatusBadRequest, "blob %s: the body contains %d bytes starting at offset %d, but it must end at the file's length of %d", u.Digest, u.Size, u.Offset, u.Length)
 	}
 	return u, nil
 }
@@ -124,7 +124,7 @@ func uploadTarget(rq *symhttp.Request) (u upload.Blob, err error) {
 	}
 	if packed := string(rq.Request.Header.Peek(api.HeaderUploadPacked)); packed != "" {
 		if u.Packed, err = catalog.ParseDigest(packed); err != nil {
-			return u, symhttp.Refuse(http.StatusBadRequest, "header %s %q: wanted 64 hexadecimal digits", api.HeaderUploadPacked, symhttp.Clip(packed))
+			return u, symhttp.Refuse(http.StatusBadRequest, "header %s %q: expected 64 hexadecimal digits", api.HeaderUploadPacked, symhttp.Clip(packed))
 		}
 	}
 	return u, nil
@@ -138,7 +138,7 @@ func lengthHeader(rq *symhttp.Request, name string, missing int64) (int64, error
 	}
 	n, ok := deliver.ParseOffset(text)
 	if !ok || n > catalog.MaxFileBytes {
-		return 0, symhttp.Refuse(http.StatusBadRequest, "header %s %q: wanted a number of bytes up to %d", name, symhttp.Clip(text), catalog.MaxFileBytes)
+		return 0, symhttp.Refuse(http.StatusBadRequest, "header %s %q: expected a number of bytes up to %d", name, symhttp.Clip(text), catalog.MaxFileBytes)
 	}
 	return n, nil
 }

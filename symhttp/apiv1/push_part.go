@@ -23,8 +23,8 @@ type partIngester interface {
 }
 
 var (
-	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip, if the file is sent in parts; the answer then has the fields node, offset and stored")
-	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "id of the node that collects the parts")
+	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip, if the file is sent in parts; the response then contains the node, offset and stored fields")
+	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "ID of the node that collects the parts")
 )
 
 // orPart returns a handler that calls answer if a request is about an upload in parts, and otherwise whole.
@@ -63,7 +63,7 @@ func findParts(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Pr
 func addPart(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Progress, error) {
 	size := int64(rq.Request.Header.ContentLength())
 	if size < 1 || size > upload.MaxPartBytes {
-		return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "blob %s: part with a Content-Length of %d, wanted 1 to %d", p.Digest, max(size, 0), upload.MaxPartBytes)
+		return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "blob %s: the part has a Content-Length of %d, expected 1 to %d", p.Digest, max(size, 0), upload.MaxPartBytes)
 	}
 	var body []byte
 	progress, err := symhttp.Receive(rq, "blob "+p.Digest.String(), size, func(r io.Reader) (upload.Progress, error) {

@@ -36,8 +36,8 @@ type releases struct{ node ReleaseChecker }
 
 var releasesParams = []openapi.Param{
 	openapi.InQuery[string]("product", "list the versions of this product"),
-	openapi.InQuery[string]("search", "part of the listed product or version, in any case"),
-	openapi.InQuery[int]("offset", "`next` of the previous page"),
+	openapi.InQuery[string]("search", "part of the listed product or version (case-insensitive)"),
+	openapi.InQuery[int]("offset", "the `next` value from the previous page"),
 }
 
 func (h releases) list(ctx context.Context, rq *symhttp.Request) (api.ReleasesPage, error) {
@@ -66,7 +66,7 @@ func readReleaseRequest(rq *symhttp.Request) (out api.ReleaseRequest, err error)
 		return out, err
 	}
 	if n := bytes.Count(body, []byte(",")); n > maxReleaseValues {
-		return out, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body with %d values, at most %d are accepted: check fewer files at once", n, maxReleaseValues)
+		return out, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request contains %d values, but the limit is %d: check fewer files at once", n, maxReleaseValues)
 	}
 	if err := json.Unmarshal(body, &out); err != nil {
 		return out, symhttp.Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)

@@ -24,10 +24,10 @@ type StatusReporter interface {
 func Status(node StatusReporter) symhttp.Group {
 	h := status{node}
 	return group(
-		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(node.ClusterStatus), "show members, disks, copies and alarms"),
-		symhttp.Get("/api/v1/cluster/copies", reader, symhttp.Show(node.CountCopies), "count the copies on running members"),
-		symhttp.Get("/api/v1/connect", gate.Anybody, symhttp.Show(node.ClientSettings), "show the address of the cluster, and which clients need a token"),
-		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests), "list the latest requests of debuggers from the address of the client"),
+		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(node.ClusterStatus), "show members, disks, replicas and alarms"),
+		symhttp.Get("/api/v1/cluster/copies", reader, symhttp.Show(node.CountCopies), "count the replicas on running nodes"),
+		symhttp.Get("/api/v1/connect", gate.Anybody, symhttp.Show(node.ClientSettings), "show the cluster URL and which clients need a token"),
+		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests), "list recent debugger requests from the caller's IP address"),
 	)
 }
 

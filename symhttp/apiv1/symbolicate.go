@@ -49,8 +49,8 @@ func Symbolicate(node Symbolicator, uploaded CrashReader, explainer Explainer, s
 	extracted.Request = reflect.TypeFor[api.Crash]()
 	file := crashHandler(limiter, h.symbolicateFile, earlyCrashFile, crashFileParams...)
 	return group(
-		symhttp.Post("/api/v1/symbolicate", reader, symhttp.AuditRefusal, extracted, "show the stacks of a crash with functions, files and lines").Filtered(),
-		symhttp.Post("/api/v1/symbolicate/file", reader, symhttp.AuditRefusal, file, "show this for a dump, a crash as text, or an archive of them").Filtered(),
+		symhttp.Post("/api/v1/symbolicate", reader, symhttp.AuditRefusal, extracted, "symbolicate a parsed crash and return its stack traces").Filtered(),
+		symhttp.Post("/api/v1/symbolicate/file", reader, symhttp.AuditRefusal, file, "symbolicate a crash dump, a text crash report, or an archive of them").Filtered(),
 	)
 }
 
@@ -107,12 +107,12 @@ func (h *crashes) stacks(ctx context.Context, ticket *admission.Ticket, crash *a
 // earlyCrash refuses a crash before the client sends it.
 func earlyCrash(rq *symhttp.Request) (answered bool, err error) {
 	if n := rq.Request.Header.ContentLength(); n > api.MaxCrashBody {
-		return false, symhttp.Refuse(http.StatusRequestEntityTooLarge, "body of %d bytes, at most %d are accepted; %s", n, api.MaxCrashBody, fileAdvice)
+		return false, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request body is %d bytes, but the limit is %d; %s", n, api.MaxCrashBody, fileAdvice)
 	}
 	return false, nil
 }
 
-const fileAdvice = "send a dump or a crash as text to /api/v1/symbolicate/file, with `curl --data-binary @FILE`"
+const fileAdvice = "send crash dumps and text crash reports to /api/v1/symbolicate/file, with `curl --data-binary @FILE`"
 
 func decodeCrash(body []byte) (*api.Crash, error) {
 	if countElements(body) > maxCrashElements {
@@ -151,14 +151,14 @@ func countElements(body []byte) (n int) {
 
 var crashFileParams = []openapi.Param{
 	findFileParams[0],
-	openapi.InQuery[string]("product", "selects the build of modules without an id"),
-	openapi.InQuery[string]("version", "selects the build of modules without an id"),
-	openapi.InQuery[string]("module", "NAME=FILE says which pushed file a module without an id is; may be repeated"),
-	openapi.InQuery[int]("context", "lines of source before and after the line of each frame"),
-	openapi.InQuery[string]("rules", "the text of a file with rules for signatures"),
-	openapi.InQuery[bool]("return_addresses", "lines such as app.dll+0x1234 have return addresses"),
-	openapi.InQuery[bool]("find", "add the answer of /api/v1/find/file, and accept a file without stacks"),
-	openapi.InQuery[bool]("group", "answer with groups by signature, as for an archive with several crashes"),
+	openapi.InQuery[string]("product", "selects the build to use for modules that have no ID"),
+	openapi.InQuery[string]("version", "selects the build to use for modules that have no ID"),
+	openapi.InQuery[string]("module", "NAME=FILE maps a module that has no ID to a pushed file; may be repeated"),
+	openapi.InQuery[int]("context", "number of source lines to include before and after each frame's line"),
+	openapi.InQuery[string]("rules", "contents of a crash grouping rules file"),
+	openapi.InQuery[bool]("return_addresses", "treat offsets such as app.dll+0x1234 as return addresses"),
+	openapi.InQuery[bool]("find", "include the result of /api/v1/find/file, and accept files that contain no stack trace"),
+	openapi.InQuery[bool]("group", "group the crashes by signature, even if the file is not an archive"),
 }
 
 // earlyCrashFile refuses a file before the client sends it.
@@ -169,7 +169,7 @@ func earlyCrashFile(rq *symhttp.Request) (answered bool, err error) {
 
 func parseCrashFile(rq *symhttp.Request) (api.CrashFile, error) {
 	if len(rq.Request.Header.MultipartFormBoundary()) > 0 {
-		return api.CrashFile{}, symhttp.Refuse(http.StatusBadRequest, "body is a form, wanted only the bytes of the file: use `curl --data-binary @FILE` instead of -F")
+		return api.CrashFile{}, symhttp.Refuse(http.StatusBadRequest, "the request body must be the file itself, not a form: use `curl --data-binary @FILE` instead of -F")
 	}
 	file, err := parseFile(rq, "symbolicate")
 	if err != nil {

@@ -83,7 +83,7 @@ func (u *crashUpload) add(ctx context.Context, name string, c dumps.Content) err
 	begun := time.Now()
 	for part, crash := range c.Crash.Split(name) {
 		if u.groups.Files() >= maxGrouped || time.Since(begun) > logTime {
-			u.groups.Fail(part, fmt.Sprintf("a node reads at most %d crashes for %s, so the later ones are missing too: `symkeep symbolicate --group FILE` reads all",
+			u.groups.Fail(part, fmt.Sprintf("the server stops after %d crashes or %s, so this crash and all later ones were skipped: use `symkeep symbolicate --group FILE` to read them all",
 				maxGrouped, logTime))
 			break
 		}
@@ -127,7 +127,7 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 // answer returns the stacks of the only crash, or else the groups.
 func (u *crashUpload) answer() (api.FileStacks, error) {
 	if u.groups.Files() == 0 {
-		return api.FileStacks{}, fmt.Errorf("%s: an empty archive, wanted one with dumps or crash reports: %w", u.request.Name, catalog.ErrInvalid)
+		return api.FileStacks{}, fmt.Errorf("%s: the archive is empty, expected crash dumps or crash reports: %w", u.request.Name, catalog.ErrInvalid)
 	}
 	all := u.groups.Result()
 	if s := u.single.Stacks; s != nil {
@@ -141,7 +141,7 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 		return u.single, nil
 	case all.Crashes == 0 && !u.request.Group:
 		first := append(all.Failed, all.Skipped...)[0]
-		return api.FileStacks{}, fmt.Errorf("%s: none of its %d files has a stack; %s: %s: %w", u.request.Name, u.groups.Files(), first.File, first.Problem, catalog.ErrInvalid)
+		return api.FileStacks{}, fmt.Errorf("%s: none of its %d files contains a stack trace; %s: %s: %w", u.request.Name, u.groups.Files(), first.File, first.Problem, catalog.ErrInvalid)
 	}
 	return api.FileStacks{Groups: &all}, nil
 }

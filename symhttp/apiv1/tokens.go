@@ -33,14 +33,14 @@ func Tokens(node TokenRegistry) symhttp.Group {
 		symhttp.Get("/api/v1/tokens", operator, symhttp.Show(node.ListTokens), "list tokens without their secrets"),
 		symhttp.Post("/api/v1/tokens", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.CreateToken)), "create a token"),
 		symhttp.Post("/api/v1/tokens/revoke", operator, symhttp.AuditBody, symhttp.Change(node.RevokeTokens), "revoke tokens"),
-		symhttp.Get("/api/v1/cluster/trust", operator, symhttp.Show(node.ListJobRules), "list rules for CI jobs"),
-		symhttp.Post("/api/v1/cluster/trust", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.AddJobRule)), "add a rule for CI jobs"),
-		symhttp.Post("/api/v1/cluster/trust/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveJobRule), "remove a rule for CI jobs"),
-		symhttp.Post("/api/v1/token/exchange", gate.Anybody, symhttp.AuditRequest, exchangeToken(node), "exchange the OIDC token of a CI job for a token of the cluster"),
+		symhttp.Get("/api/v1/cluster/trust", operator, symhttp.Show(node.ListJobRules), "list the trust rules for CI jobs and single sign-on"),
+		symhttp.Post("/api/v1/cluster/trust", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.AddJobRule)), "add a trust rule for CI jobs or single sign-on"),
+		symhttp.Post("/api/v1/cluster/trust/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveJobRule), "remove a trust rule for CI jobs or single sign-on"),
+		symhttp.Post("/api/v1/token/exchange", gate.Anybody, symhttp.AuditRequest, exchangeToken(node), "exchange a CI job's OIDC token for a symkeep token"),
 	)
 }
 
-var errPlainExchange = fmt.Errorf("the token of the CI job was sent over plain HTTP, where others can read it: use https://; if a proxy ends TLS, name the proxy with --trust-proxy on the nodes: %w", api.ErrRefused)
+var errPlainExchange = fmt.Errorf("the CI job's token was sent over plain HTTP, where others can read it: use https://; if a reverse proxy terminates TLS, pass its address to --trust-proxy on the nodes: %w", api.ErrRefused)
 
 // exchangeToken handles the login of a CI job. If too many logins from an address were refused, it delays the answer.
 func exchangeToken(node TokenRegistry) symhttp.Handler {

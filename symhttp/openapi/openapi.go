@@ -157,15 +157,15 @@ func Describe(version string, routes []Route) (json.RawMessage, error) {
 	}
 	return json.Marshal(apiDocument{
 		OpenAPI: "3.1.1",
-		Info:    apiInfo{"symkeep", version, "Later versions add fields, so ignore fields that you do not know. Requests need a token if the cluster is not open to everybody."},
+		Info:    apiInfo{"symkeep", version, "Later versions may add fields, so ignore any that you do not recognize. Requests require a token unless authentication is turned off."},
 		Servers: []apiServer{{"/"}}, // the node that sends the document
 		Paths:   paths,
 		Components: apiComponents{
 			Schemas:   s.named,
 			Responses: map[string]*apiBody{"Error": refused},
 			SecuritySchemes: map[string]apiScheme{
-				"bearer": {"http", "bearer", "a token of the cluster"},
-				"basic":  {"http", "basic", "a token of the cluster as the password of any user"},
+				"bearer": {"http", "bearer", "a symkeep token"},
+				"basic":  {"http", "basic", "a symkeep token as the password, with any user name"},
 			},
 		},
 	})
@@ -178,11 +178,11 @@ func (s *schemas) operation(r Route) (path string, op *operation, err error) {
 	op = &operation{
 		Tags:        []string{strings.TrimSuffix(group, ".json")},
 		Summary:     r.Summary,
-		Description: "lowest role: " + string(r.Role),
+		Description: "minimum role: " + string(r.Role),
 		Security:    []apiLogin{{"bearer": {r.Role}}, {"basic": {r.Role}}, {}},
 	}
 	if r.Open {
-		op.Description, op.Security = "needs no token", []apiLogin{}
+		op.Description, op.Security = "no token required", []apiLogin{}
 	}
 	for _, p := range r.PathParams() {
 		i := slices.Index(elems, "*")

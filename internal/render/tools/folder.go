@@ -114,7 +114,7 @@ func windbgCommand(in Input) []step {
 }
 
 func visualStudioBlocks(f Folder) []Block {
-	return []Block{{"Visual Studio, in the environment", []string{"_NT_SYMBOL_PATH=srv*" + f.Root}}}
+	return []Block{{"Visual Studio, as an environment variable", []string{"_NT_SYMBOL_PATH=srv*" + f.Root}}}
 }
 
 func gdbBlocks(f Folder) []Block {

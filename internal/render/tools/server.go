@@ -80,9 +80,9 @@ func (s Server) symbolPath() string {
 
 func (s Server) windbg() Guide {
 	g := Guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
-		Note: ".srcfix also loads source code, if the build pushed with --source-index. !sym noisy prints every request. If a symbol is missing, paste this output into the page Crashes."}
+		Note: "Run .srcfix to load source code as well, if the build was pushed with --source-index. If symbols do not load, run !sym noisy to log every request, and paste the output into the Crashes page."}
 	if s.Token {
-		g.Where = "Type the first setting into the command window. For source code, also in Visual Studio, add the second to srcsrv.ini beside srcsrv.dll, because PDBs have no token."
+		g.Where = "Type the first setting into the command window. To load source code in WinDbg or Visual Studio, add the second to the srcsrv.ini file next to srcsrv.dll. It supplies your token, which is not stored in PDBs."
 		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.store())
 	}
 	return g
@@ -90,13 +90,13 @@ func (s Server) windbg() Guide {
 
 func (s Server) gdb() Guide {
 	return Guide{ID: "gdb", Program: "gdb, elfutils, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod())},
-		Note: "gdb asks in each session whether it may use the server. To stop this question, add “set debuginfod enabled on” to ~/.gdbinit."}
+		Note: "gdb asks in each session whether it may use the server. To skip this prompt, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
 func (s Server) lldb() Guide {
 	return Guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later, before you open the program. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.store() + "'"},
-		Note:     "For a core dump of another machine, use symkeep fetch instead. lldb 19 would take the libraries of your machine, and show a false stack."}
+		Note:     "For a core dump from another machine, use symkeep fetch instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
 
 // lldbSource returns a command for lldb that downloads a source file, and maps its folder to the copy.
@@ -110,7 +110,7 @@ func (s Server) lldbSource() Guide {
 		`lldb.debugger.HandleCommand("frame select")`,
 	}
 	return Guide{ID: "lldb-source", Program: "Source code in lldb",
-		Where:    "lldb does not request source files. Add this line to ~/.lldbinit, and enter fetch-source to get the file of the current frame.",
+		Where:    "lldb does not request source files. Add this line to ~/.lldbinit, and enter fetch-source to download the source file for the current frame.",
 		Settings: []string{"command alias fetch-source script " + strings.Join(script, "; ")}}
 }
 
@@ -126,7 +126,7 @@ func (s Server) GuidesFor(query string) []Guide {
 }
 
 func (s Server) windows() Guide {
-	return Guide{ID: "windows", Program: "WinDbg, Visual Studio and xperf at once", Where: "Run this in a command prompt, and start the programs again. The last server has the symbols of Windows; leave it out if the cluster has the upstream microsoft.",
+	return Guide{ID: "windows", Program: "WinDbg, Visual Studio and xperf together", Where: "Run this in a command prompt, then restart the tools. The last entry is Microsoft's symbol server, which you can omit if the cluster uses it as an upstream.",
 		Settings: []string{`setx _NT_SYMBOL_PATH "` + s.symbolPath() + `;srv*C:\symbols*https://msdl.microsoft.com/download/symbols"`}}
 }
 
@@ -138,7 +138,7 @@ func (s Server) visualStudio() Guide {
 func (s Server) procmon() Guide {
 	return Guide{ID: "procmon", Program: "Process Monitor", Where: "Options > Configure Symbols: enter the first line as “DbgHelp.dll path” and the second line as “Symbol paths”.",
 		Settings: []string{`C:\Program Files (x86)\Windows Kits\10\Debuggers\x64\dbghelp.dll`, s.symbolPath()},
-		Note:     "The DbgHelp.dll that comes with Windows cannot load symbols from a server. The DbgHelp.dll of the Debugging Tools for Windows can."}
+		Note:     "The DbgHelp.dll that comes with Windows cannot load symbols from a server. Use the one from Debugging Tools for Windows instead."}
 }
 
 func (s Server) wpa() Guide {
@@ -168,11 +168,11 @@ func (s Server) dotnetSymbol() Guide {
 func (s Server) sentry() Guide {
 	return Guide{ID: "sentry", Program: "Sentry", Where: "Project Settings > Debug Files > Custom Repositories: add an HTTP symbol server with the layout “Microsoft SSQP”.",
 		Settings: []string{s.store()},
-		Note:     "A Sentry that you host yourself refuses servers with private addresses, unless symbolicator has the setting connect_to_reserved_ips."}
+		Note:     "Self-hosted Sentry rejects servers with private IP addresses unless you enable connect_to_reserved_ips in Symbolicator."}
 }
 
 func (s Server) minidump() Guide {
-	return Guide{ID: "minidump", Program: "minidump-stackwalk of rust-minidump", Where: "Prints the stacks of a minidump. It needs .sym files.",
+	return Guide{ID: "minidump", Program: "minidump-stackwalk (rust-minidump)", Where: "Prints the stack traces in a minidump. It requires .sym files.",
 		Settings: []string{"minidump-stackwalk --symbols-url=" + s.store() + "/ crash.dmp"}}
 }
 
@@ -189,22 +189,22 @@ func (s Server) fetch(file string) string {
 }
 
 func (s Server) core() Guide {
-	return Guide{ID: "core", Program: "lldb or gdb, with a core dump of another machine", Where: thenRun, Settings: []string{s.fetch("core")},
+	return Guide{ID: "core", Program: "lldb or gdb, with a core dump from another machine", Where: thenRun, Settings: []string{s.fetch("core")},
 		Note: "Add --sources for source code. This also works if the debugger was built without debuginfod."}
 }
 
 func (s Server) perf() Guide {
-	return Guide{ID: "perf", Program: "perf", Where: "perf report asks no server. Run the first line, and then the command that it prints.",
+	return Guide{ID: "perf", Program: "perf", Where: "perf report does not download symbols. Run the first line, and then the command that it prints.",
 		Settings: []string{s.fetch("perf.data"), "perf config record.debuginfod=" + shellWord(s.debuginfod())},
-		Note:     "After the second line, perf record downloads symbols for reports on the same machine, but only if perf was built with debuginfod. The perf of Debian 12 was not."}
+		Note:     "The second line makes perf record download symbols for reports on the same machine. This requires debuginfod support, which Debian 12's perf does not have."}
 }
 
 func (s Server) breakpad() Guide {
-	return Guide{ID: "breakpad", Program: "minidump_stackwalk of Breakpad", Where: thenRun, Settings: []string{s.fetch("crash.dmp")},
-		Note: "It reads only a folder, and needs the .sym files of dump_syms, so the build must push them."}
+	return Guide{ID: "breakpad", Program: "minidump_stackwalk (Breakpad)", Where: thenRun, Settings: []string{s.fetch("crash.dmp")},
+		Note: "This tool only reads symbols from a local directory. Your build must push the .sym files that dump_syms generates."}
 }
 
 func (s Server) pprof() Guide {
 	return Guide{ID: "pprof", Program: "pprof", Where: thenRun, Settings: []string{s.fetch("profile.pb.gz")},
-		Note: "It needs llvm-symbolizer, and the pprof of github.com/google/pprof. go tool pprof reads no separate debug files."}
+		Note: "You need llvm-symbolizer and the standalone pprof from github.com/google/pprof, because go tool pprof does not read separate debug files."}
 }

@@ -14,7 +14,7 @@ function showFailure(text) {
 function showAnswer(request) {
   if (new URL(request.responseURL).pathname !== "/ui/crashes") return location.assign(request.responseURL); // keys, or the login
   const content = request.response?.querySelector("main#content");
-  if (!content) return showFailure(`The server answered with status ${request.status}. Send fewer files at once, or run symkeep symbolicate.`);
+  if (!content) return showFailure(`The server responded with status ${request.status}. Upload fewer files at once, or run symkeep symbolicate.`);
   document.title = request.response.title;
   document.querySelector("main").replaceWith(content);
   history.pushState(null, "", content.querySelector("[data-address]")?.dataset.address ?? "/ui/crashes");
@@ -26,7 +26,7 @@ function showAnswer(request) {
 
 function send(form, files) {
   if (busy) return;
-  showFailure(files.length ? "" : "No files are chosen, or the folder is empty.");
+  showFailure(files.length ? "" : "No files are selected, or the directory is empty.");
   if (!files.length) return;
   const data = new FormData();
   for (const name of ["product", "version"]) data.append(name, form.elements[name].value);
@@ -55,11 +55,11 @@ function send(form, files) {
   request.upload.onload = () => {
     let seconds = 0;
     bar.removeAttribute("value");
-    label.textContent = "The node is reading the crashes.";
-    clock = setInterval(() => { label.textContent = `The node is reading the crashes: ${++seconds} s`; }, 1000);
+    label.textContent = "Analyzing the crashes…";
+    clock = setInterval(() => { label.textContent = `Analyzing the crashes… ${++seconds} s`; }, 1000);
   };
   request.onload = () => showAnswer(request);
-  request.onerror = () => showFailure("The connection was lost, or a file cannot be read. Try again.");
+  request.onerror = () => showFailure("The connection was lost, or a file could not be read. Try again.");
   request.onloadend = () => setBusy(false);
   request.open("POST", form.action);
   request.responseType = "document";
@@ -82,6 +82,6 @@ addEventListener("drop", async (event) => {
   try {
     send(form, await droppedFiles(event));
   } catch (error) {
-    showFailure(`A file cannot be read: ${error.message}`);
+    showFailure(`A file could not be read: ${error.message}`);
   }
 });

@@ -36,7 +36,7 @@ function choose(files, source) {
   key = newKey();
   const total = files.reduce((sum, {file}) => sum + file.size, 0);
   document.getElementById("chosen").textContent =
-    files.length === 0 ? "The folder has no files." : `${files.length === 1 ? files[0].path : files.length + " files"}, ${size(total)}`;
+    files.length === 0 ? "The directory is empty." : `${files.length === 1 ? files[0].path : files.length + " files"}, ${size(total)}`;
 }
 
 for (const input of [fields.folder, fields.files]) {
@@ -49,11 +49,11 @@ addEventListener("dragover", (event) => event.preventDefault()); // else the bro
 addEventListener("drop", async (event) => {
   event.preventDefault();
   chosen = [];
-  document.getElementById("chosen").textContent = "The folder is being read.";
+  document.getElementById("chosen").textContent = "Reading the directory…";
   try {
     choose(await droppedFiles(event));
   } catch (error) {
-    fail(`A file cannot be read: ${error.message}`);
+    fail(`A file could not be read: ${error.message}`);
   }
 });
 
@@ -105,7 +105,7 @@ function check(status, body) {
   let answer = {};
   try { answer = JSON.parse(body); } catch { /* from a proxy */ }
   if (status === 401) throw new Refusal("Your login is no longer valid. Open another tab to log in, then upload again.");
-  if (status !== 200) throw new Refusal(answer.error?.message ?? `The server answered with status ${status}.`);
+  if (status !== 200) throw new Refusal(answer.error?.message ?? `The server responded with status ${status}.`);
   return answer;
 }
 
@@ -125,7 +125,7 @@ function send(path, archive) {
     };
     request.upload.onload = () => {
       bar.removeAttribute("value");
-      step.textContent = "All files have arrived. The node is unpacking and storing them.";
+      step.textContent = "Upload finished. Extracting and storing the files…";
     };
     request.onload = () => {
       try { done(check(request.status, request.responseText)); } catch (error) { fail(error); }
@@ -155,7 +155,7 @@ async function upload() {
       throw error;
     }
     if (added.files === 0) {
-      throw new Refusal("None of the files is of use to a debugger. Choose programs, libraries or files with debug information, such as .pdb, .debug, .sym or .dSYM.");
+      throw new Refusal("None of the files can be used by a debugger. Choose executables, libraries or debug symbols, such as .pdb, .debug, .sym or .dSYM.");
     }
     const {lacking} = await call("POST", `/${id}/commit`, {files: added.files});
     if (lacking?.length) throw new Refusal("The cluster no longer has some of the files. Upload them again.");
@@ -163,7 +163,7 @@ async function upload() {
   for (;;) {
     const status = await call("GET", `/${id}?wait=5s`);
     if (status.state !== "committed") break;
-    step.textContent = `The nodes have checked ${status.checked ?? 0} of ${status.files} files.`;
+    step.textContent = `Validated ${status.checked ?? 0} of ${status.files} files.`;
   }
   location.href = "/ui/packages/" + id;
 }
@@ -178,11 +178,11 @@ function fail(message) {
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
   failure.hidden = true;
-  if (chosen.length === 0) return fail("Choose a folder or files first.");
+  if (chosen.length === 0) return fail("Choose files or a directory first.");
   const button = form.querySelector("button");
   button.disabled = true;
   sending.hidden = false;
-  step.textContent = "The files are being sent.";
+  step.textContent = "Uploading…";
   try {
     await upload();
   } catch (error) {

@@ -11,32 +11,38 @@ import (
 
 const noteNoMessage = "the crash message is left out of this link because it may contain private data: upload the file again to see it"
 
-// withoutMessages returns a copy of a crash for an address, which browsers and proxies record. all may be nil.
-func withoutMessages(all *api.Crash) *api.Crash {
-	if all == nil {
+// withoutMessages returns a copy of a crash without its exception or assertion messages. The copy becomes part of a URL, which
+// browsers and proxies record, and messages may contain private data. If original is nil, so is the result.
+func withoutMessages(original *api.Crash) *api.Crash {
+	if original == nil {
 		return nil
 	}
-	c, message := *all, all.Info.Cause.Message
-	isDotNet, removed := slices.ContainsFunc(c.Modules, func(m api.CrashModule) bool { return m.Managed }), message != ""
+	c := *original
+	message := c.Info.Cause.Message
+	isDotNet := slices.ContainsFunc(c.Modules, func(m api.CrashModule) bool { return m.Managed })
+	removed := message != ""
 	// Some reports repeat the message in the reason, in the name of a stack, or between frames.
-	clean := func(text string) string {
-		const minRepeated = 8 // bytes. A shorter message may be in a name by chance
+	redact := func(text string) string {
 		kept := text
 		if isDotNet {
 			kept, _, _ = strings.Cut(text, ": ")
-		} else if cause.HasMessage(text) || len(message) >= minRepeated && strings.Contains(strings.Join(strings.Fields(text), " "), message) {
+		} else if cause.HasMessage(text) || repeatsMessage(text, message) {
 			kept = "…"
 		}
 		removed = removed || kept != text
 		return kept
 	}
-	c.Info.Cause.Message, c.Info.Type, c.Threads = "", clean(c.Info.Type), slices.Clone(c.Threads)
+	c.Info.Cause.Message = ""
+	c.Info.Type = redact(c.Info.Type)
+	c.Threads = slices.Clone(c.Threads)
 	for i := range c.Threads {
 		t := &c.Threads[i]
-		t.Name, t.Frames = clean(t.Name), slices.Clone(t.Frames)
+		t.Name = redact(t.Name)
+		t.Frames = slices.Clone(t.Frames)
 		for n, f := range t.Frames {
 			if f.Text != "" {
-				t.Frames[n].Text = cmp.Or(clean(f.Text), "…")
+				text := redact(f.Text)
+				t.Frames[n].Text = cmp.Or(text, "…")
 			}
 		}
 	}
@@ -47,4 +53,14 @@ func withoutMessages(all *api.Crash) *api.Crash {
 		c.Notes = append([]string{noteNoMessage}, c.Notes[:min(len(c.Notes), api.MaxCrashNotes-1)]...)
 	}
 	return &c
+}
+
+// repeatsMessage reports whether text contains the crash message, ignoring extra whitespace in text.
+func repeatsMessage(text, message string) bool {
+	const minLength = 8 // a shorter message could be part of a name by chance
+	if len(message) < minLength {
+		return false
+	}
+	normalized := strings.Join(strings.Fields(text), " ")
+	return strings.Contains(normalized, message)
 }

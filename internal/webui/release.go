@@ -65,7 +65,7 @@ func releaseRequest(r request) api.ReleaseRequest {
 
 func (u *UI) release(r request) (*Page, error) {
 	q := releaseRequest(r)
-	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayPush: mayPush(r.who, q.Product)}
+	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayPush: r.mayChange(q.Product)}
 	v.Product, v.Version = q.Product, q.Version
 	p := &Page{Title: q.Product + " " + q.Version, Template: "release", Content: v}
 	checked, err := u.api.CheckRelease(r.Context(), q)

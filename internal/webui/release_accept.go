@@ -10,28 +10,26 @@ import (
 	"symkeep/internal/render"
 )
 
-func mayPush(who api.Identity, product string) bool {
-	return who.Role.Includes(catalog.RolePusher) && (len(who.Products) == 0 || slices.Contains(who.Products, product))
-}
-
-// An acceptForm accepts gaps of a page. It sends their checksum, so that nobody accepts a gap that has appeared since.
+// An acceptForm lets the visitor accept some of the gaps on a release page. It submits a checksum of those gaps, so that a gap
+// that appeared after the page was loaded is never accepted by accident.
 type acceptForm struct {
 	Page *releaseView
 	Sum  string
 }
 
-// acceptForm returns nil if the visitor can accept none of the gaps.
+// acceptForm returns the form for the gaps, or nil if the visitor cannot accept any of them.
 func (v *releaseView) acceptForm(gaps []api.ReleaseGap) *acceptForm {
 	if !v.MayPush || !slices.ContainsFunc(gaps, api.ReleaseGap.Acceptable) {
 		return nil
 	}
-	return &acceptForm{v, sumOfGaps(gaps)}
+	return &acceptForm{v, gapsChecksum(gaps)}
 }
 
-func sumOfGaps(gaps []api.ReleaseGap) string {
+func gapsChecksum(gaps []api.ReleaseGap) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, gaps)))
 }
 
+// acceptGaps accepts either the gaps of an acceptForm or all gaps that match a pattern.
 func (u *UI) acceptGaps(r request) (outcome, error) {
 	check := releaseRequest(r)
 	o := outcome{Next: releasePath(check.Product, check.Version)}
@@ -43,8 +41,8 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		if err != nil {
 			return o, err
 		}
-		entries := append(render.GapEntries(checked.Gaps), render.GapEntry{Gaps: checked.Gaps})
-		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return sumOfGaps(e.Gaps) == sum })
+		entries := append(render.GapEntries(checked.Gaps), render.GapEntry{Gaps: checked.Gaps}) // the last entry is for "Accept all"
+		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return gapsChecksum(e.Gaps) == sum })
 		if at < 0 {
 			return o, badInput("Nothing was accepted, because the gaps have changed since the page was loaded. Review them and try again.")
 		}
@@ -59,6 +57,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	return o, err
 }
 
+// withdrawAcceptance removes the acceptances that one acceptanceView represents.
 func (u *UI) withdrawAcceptance(r request) (outcome, error) {
 	q := api.WithdrawRequest{Product: r.FormValue("product"), Version: r.FormValue("all"), OnlyVersion: r.FormValue("only_version"), OnlyPath: r.FormValue("only_path")}
 	if q.Version == "" {
@@ -70,28 +69,30 @@ func (u *UI) withdrawAcceptance(r request) (outcome, error) {
 	return o, err
 }
 
-// An acceptanceView is one acceptance, or all those of a version if they are many.
+// An acceptanceView is a row in the list of accepted gaps. If a version has many acceptances, one row summarizes them all.
 type acceptanceView struct {
 	Pattern, Gaps, Who string
 	Version, Path      string
-	All                string // the version, if the row stands for many
+	All                string // the version, if the row is a summary
 }
 
-// maxSingleAcceptances is how many acceptances of one version get a row each.
+// maxSingleAcceptances is the number of acceptances per version above which they are summarized in one row.
 const maxSingleAcceptances = 20
 
 func acceptanceViews(all []catalog.Acceptance) (views []acceptanceView) {
-	patterns, listed := map[string][]string{}, map[string]bool{}
+	patterns := map[string][]string{} // by version
+	summarized := map[string]bool{}
 	for _, a := range all {
 		patterns[a.Version] = append(patterns[a.Version], a.Pattern)
 	}
 	for _, a := range all {
-		switch same := patterns[a.Version]; {
-		case a.Version == "" || len(same) <= maxSingleAcceptances:
+		versionPatterns := patterns[a.Version]
+		switch {
+		case a.Version == "" || len(versionPatterns) <= maxSingleAcceptances:
 			views = append(views, acceptanceView{Pattern: a.Pattern, Version: a.Version, Path: a.Path, Gaps: render.AcceptedGaps(a), Who: render.Acceptance(a)})
-		case !listed[a.Version]:
-			listed[a.Version] = true
-			views = append(views, acceptanceView{Pattern: render.FirstOf(same, 2), Gaps: "as in " + a.Version, All: a.Version})
+		case !summarized[a.Version]:
+			summarized[a.Version] = true
+			views = append(views, acceptanceView{Pattern: render.FirstOf(versionPatterns, 2), Gaps: "as in " + a.Version, All: a.Version})
 		}
 	}
 	return views

@@ -18,10 +18,10 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
-		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", sumOfGaps(gaps), "Accepted by nightly", "Withdraw", "!No PDB")
+		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", gapsChecksum(gaps), "Accepted by nightly", "Withdraw", "!No PDB")
 	const form = "product=shop&version=2&gaps="
-	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps[:1])), 400, "the gaps have changed")
-	wantPage(t, f.submit("/ui/releases/accept", form+sumOfGaps(gaps)), 200, "acceptances for shop")
+	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps[:1])), 400, "the gaps have changed")
+	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps)), 200, "acceptances for shop")
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "available for 1 of 3 pushed binaries", "!every pushed")
 }

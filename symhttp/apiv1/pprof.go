@@ -22,7 +22,7 @@ const (
 )
 
 // GoProfiles returns the route from which an operator downloads a Go profile of this process. It does not use net/http/pprof,
-// whose import would add routes without a login to the default server of a program that embeds a node.
+// whose import would add unauthenticated routes to the default server of a program that embeds a node.
 func GoProfiles() symhttp.Group {
 	h := download(new(goProfiles).send, openapi.InPath[string]("kind", profileKinds),
 		openapi.InQuery[int]("seconds", fmt.Sprintf("duration of a CPU profile: %d by default, %d at most", defaultCPUSeconds, maxCPUSeconds)))
@@ -33,7 +33,7 @@ func GoProfiles() symhttp.Group {
 }
 
 type goProfiles struct {
-	snapshot sync.Mutex // one at a time, because each copies all stacks
+	snapshot sync.Mutex // allows one snapshot at a time, because each one copies all stack traces
 }
 
 func (p *goProfiles) send(rq *symhttp.Request) (err error) {
@@ -70,7 +70,8 @@ func writeCPUProfile(w io.Writer, rq *symhttp.Request) error {
 		return fmt.Errorf("%v: retry in %d seconds: %w", err, maxCPUSeconds, catalog.ErrConflict)
 	}
 	defer pprof.StopCPUProfile()
-	if !sleep.For(rq.WaitContext(), time.Duration(seconds)*time.Second) {
+	finished := sleep.For(rq.WaitContext(), time.Duration(seconds)*time.Second)
+	if !finished {
 		return fmt.Errorf("this node is stopping, so the profile is incomplete: %w", catalog.ErrUnavailable)
 	}
 	return nil

@@ -27,8 +27,9 @@ var (
 	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "ID of the node that collects the parts")
 )
 
-// orPart returns a handler that calls answer if a request is about an upload in parts, and otherwise whole.
-func (h pushes) orPart(whole symhttp.Handler, answer func(*symhttp.Request, partIngester, upload.Part) (upload.Progress, error), params ...openapi.Param) symhttp.Handler {
+// orPart extends the handler for whole-file uploads, so that requests with an Upload-Part header go to handlePart instead.
+// params documents the additional headers.
+func (h pushes) orPart(whole symhttp.Handler, handlePart func(*symhttp.Request, partIngester, upload.Part) (upload.Progress, error), params ...openapi.Param) symhttp.Handler {
 	node, ok := h.node.(partIngester)
 	if !ok {
 		return whole
@@ -38,7 +39,7 @@ func (h pushes) orPart(whole symhttp.Handler, answer func(*symhttp.Request, part
 		if err != nil {
 			return upload.Progress{}, err
 		}
-		return answer(rq, node, p)
+		return handlePart(rq, node, p)
 	})
 	both := whole
 	both.Params = slices.Concat(whole.Params, params)
@@ -73,7 +74,7 @@ func addPart(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Prog
 		}
 		return node.AddPart(rq.Context(), p, body)
 	})
-	if body == nil { // the node is busy
+	if body == nil { // the node was too busy to read the body
 		symhttp.Drain(rq.RequestCtx)
 	}
 	return progress, err

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// Files is a set of kinds of symbol files.
+// Files is a bit set of symbol file formats.
 type Files int
 
-// Kinds of files.
+// Symbol file formats.
 const (
 	Windows Files = 1 << iota // PE images and PDBs
 	DWARF                     // ELF files, and the debug files of MinGW
@@ -20,17 +20,17 @@ const (
 	Breakpad
 )
 
-// Kinds is a set of kinds of inputs.
+// Kinds is a bit set of the input types that `symkeep fetch` accepts.
 type Kinds int
 
-// Kinds of inputs.
+// Input types.
 const (
 	Core Kinds = 1 << iota
 	Minidump
 	Program
 	Perf
 	Pprof
-	BuildIDs // without a file that tools open
+	BuildIDs // a list of build IDs, with no file for a tool to open
 )
 
 // A Folder describes the files that fetch has stored for one input or for all. Paths are absolute.
@@ -38,10 +38,10 @@ type Folder struct {
 	Root    string
 	Files   Files
 	Linux   bool     // a dump has ELF modules
-	Names   string   // has the images of a dump or profile under their names; may be empty
-	Debug   string   // has their debug files under the same names, for Perf
-	Perf    string   // in the layout of perf's cache, for Perf and BuildIDs
-	Sources string   // stands for the root of the build machine; may be empty
+	Names   string   // directory with the binaries of a dump or profile under their original names; may be empty
+	Debug   string   // directory with their debug files under the same names, for Perf
+	Perf    string   // directory laid out like perf's build ID cache, for Perf and BuildIDs
+	Sources string   // directory of source files that mirrors the build machine's root; may be empty
 	DSYMs   []string // lldb searches for them only on macOS
 
 	BuildDirs []string // directories below Sources from which paths such as ../src/main.c lead to the right file
@@ -52,11 +52,11 @@ type Input struct {
 	Folder
 	Kind    Kinds
 	Path    string // satisfies IsPrintable
-	Program string // of a core dump; may be empty
+	Program string // the executable that produced a core dump; may be empty
 	Stem    string // a path to which commands add an extension for their own files
 }
 
-// A Block has settings that people enter into a tool.
+// A Block contains settings that the user enters into a tool.
 type Block struct {
 	Title string
 	Lines []string
@@ -78,7 +78,7 @@ type Command struct {
 	Script     string // the caller must write it to Stem + "." + Tool, unless it is empty
 }
 
-// Commands returns a command for each tool that fits the input.
+// Commands returns a command for each tool that can open the input and read its symbols.
 func (in Input) Commands(sh Shell) (commands []Command) {
 	for _, t := range table {
 		if t.reads&in.Files == 0 || t.opens&in.Kind == 0 {
@@ -110,7 +110,7 @@ func windbgCommand(in Input) []step {
 	if in.Sources != "" {
 		args = append(args, "-srcpath", in.Sources)
 	}
-	return run(append(args, "-z", in.Path)...)
+	return singleStep(append(args, "-z", in.Path)...)
 }
 
 func visualStudioBlocks(f Folder) []Block {
@@ -135,7 +135,7 @@ func gdbBlocks(f Folder) []Block {
 }
 
 func gdbCommand(in Input) []step {
-	return run(append([]string{"gdb", "-ix", in.Stem + ".gdb"}, in.target()...)...)
+	return singleStep(append([]string{"gdb", "-ix", in.Stem + ".gdb"}, in.target()...)...)
 }
 
 // target returns the arguments by which gdb and lldb open an input. lldb 21 may hang if it has to find the program itself.
@@ -157,7 +157,7 @@ func lldbBlocks(f Folder) []Block {
 	if f.Names != "" {
 		lines = append(lines, "settings set target.exec-search-paths "+quotedPath(f.Names))
 	}
-	if f.Linux { // the platform of the host takes this machine's libraries, even if they are other builds
+	if f.Linux { // the default host platform loads this machine's libraries, even if they are other builds
 		lines = append(lines, "platform select remote-linux --sysroot "+quotedPath(f.Names))
 	}
 	if f.Sources != "" {
@@ -165,12 +165,12 @@ func lldbBlocks(f Folder) []Block {
 	}
 	blocks := []Block{{"lldb, before it opens a file", lines}}
 	if len(f.DSYMs) > 0 {
-		blocks = append(blocks, Block{"lldb, after it has opened the file", f.addDSYMs()})
+		blocks = append(blocks, Block{"lldb, after it has opened the file", f.dsymCommands()})
 	}
 	return blocks
 }
 
-func (f Folder) addDSYMs() (lines []string) {
+func (f Folder) dsymCommands() (lines []string) {
 	for _, file := range f.DSYMs {
 		lines = append(lines, "target symbols add "+quotedPath(file))
 	}
@@ -183,16 +183,17 @@ func lldbCommand(in Input) []step {
 	}
 	args := []string{lldbName(), "-S", in.Stem + ".lldb"}
 	if strings.Contains(in.Stem, "'") { // lldb puts the argument of -S between these quotes
-		args[1], args[2] = "-O", "command source "+quotedPath(args[2])
+		args[1] = "-O"
+		args[2] = "command source " + quotedPath(args[2])
 	}
 	args = append(args, in.target()...)
-	for _, line := range in.addDSYMs() {
+	for _, line := range in.dsymCommands() {
 		args = append(args, "-o", line)
 	}
-	return run(args...)
+	return singleStep(args...)
 }
 
-// lldbName returns the name of lldb on this machine. The packages of Debian and LLVM add the version to it.
+// lldbName returns the name of lldb on this machine. Debian's and LLVM's packages append the version to it.
 func lldbName() string {
 	if _, err := exec.LookPath("lldb"); err != nil {
 		if found, _ := filepath.Glob("/usr/bin/lldb-[1-9][0-9]"); len(found) > 0 {
@@ -203,13 +204,15 @@ func lldbName() string {
 }
 
 func perfCommand(in Input) []step {
-	return run("perf", "--buildid-dir", in.Perf, "report", "-i", cmp.Or(in.Path, "perf.data"))
+	return singleStep("perf", "--buildid-dir", in.Perf, "report", "-i", cmp.Or(in.Path, "perf.data"))
 }
 
 func pprofCommand(in Input) []step {
-	s, images := step{args: []string{"pprof", "-top", in.Path}}, in.Names
+	s := step{args: []string{"pprof", "-top", in.Path}}
+	images := in.Names
 	if strings.ContainsAny(images, " *?[") { // pprof uses the path as a pattern, and passes it to llvm-symbolizer without quotes
-		s.dir, images = images, "."
+		s.dir = images
+		images = "."
 	}
 	s.env = []string{"PPROF_BINARY_PATH=" + images, "LLVM_SYMBOLIZER_OPTS=--debug-file-directory=" + quotedPath(in.Root)}
 	return []step{s}
@@ -219,8 +222,10 @@ func pprofCommand(in Input) []step {
 // and the debug file for names.
 func samplyCommand(in Input) []step {
 	profile := in.Stem + ".json.gz"
-	return append(run("samply", "import", "--save-only", "-o", profile, "--symbol-dir", in.Names, in.Path),
-		run("samply", "load", "--symbol-dir", in.Debug, profile)...)
+	return []step{
+		{args: []string{"samply", "import", "--save-only", "-o", profile, "--symbol-dir", in.Names, in.Path}},
+		{args: []string{"samply", "load", "--symbol-dir", in.Debug, profile}},
+	}
 }
 
-func stackwalkCommand(in Input) []step { return run("minidump_stackwalk", in.Path, in.Root) }
+func stackwalkCommand(in Input) []step { return singleStep("minidump_stackwalk", in.Path, in.Root) }

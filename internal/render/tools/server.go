@@ -6,8 +6,8 @@ import (
 
 // A Server describes how tools reach a cluster.
 type Server struct {
-	Addresses []string // at least one; programs that take only one get the first
-	Token     bool     // debuggers need one, at least for source files
+	Addresses []string // at least one; tools that accept a single URL use the first
+	Token     bool     // debuggers need a token, at least for source files
 }
 
 // A Guide contains the settings that connect one program.
@@ -19,7 +19,7 @@ type Guide struct {
 	Note     string
 }
 
-// A Group has the guides below one heading.
+// A Group contains the guides under one heading.
 type Group struct {
 	Title  string
 	Guides []Guide
@@ -41,18 +41,18 @@ func (s Server) Groups() (groups []Group) {
 // the visitor's own token.
 const placeholder = "skd_TOKEN"
 
-// store returns the address for programs that use paths of a SymStore. It contains the placeholder if
+// storeURL returns the URL for tools that use the SymStore layout. It contains the placeholder if
 // debuggers need a token.
-func (s Server) store() string { return s.storeAt(s.Addresses[0]) }
+func (s Server) storeURL() string { return s.storeURLAt(s.Addresses[0]) }
 
-func (s Server) storeAt(address string) string {
+func (s Server) storeURLAt(address string) string {
 	if s.Token {
 		return address + "/t/" + placeholder
 	}
 	return address
 }
 
-// debuginfod returns the addresses for clients of debuginfod, with blanks between them. The clients send the token as a password.
+// debuginfod returns the space-separated URLs for debuginfod clients. The clients send the token as a password.
 func (s Server) debuginfod() string {
 	list := strings.Join(s.Addresses, " ")
 	if s.Token {
@@ -73,7 +73,7 @@ func shellWord(list string) string {
 func (s Server) symbolPath() string {
 	var parts []string
 	for _, address := range s.Addresses {
-		parts = append(parts, `srv*C:\symbols*`+s.storeAt(address))
+		parts = append(parts, `srv*C:\symbols*`+s.storeURLAt(address))
 	}
 	return strings.Join(parts, ";")
 }
@@ -83,7 +83,7 @@ func (s Server) windbg() Guide {
 		Note: "Run .srcfix to load source code as well, if the build was pushed with --source-index. If symbols do not load, run !sym noisy to log every request, and paste the output into the Crashes page."}
 	if s.Token {
 		g.Where = "Type the first setting into the command window. To load source code in WinDbg or Visual Studio, add the second to the srcsrv.ini file next to srcsrv.dll. It supplies your token, which is not stored in PDBs."
-		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.store())
+		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.storeURL())
 	}
 	return g
 }
@@ -95,17 +95,17 @@ func (s Server) gdb() Guide {
 
 func (s Server) lldb() Guide {
 	return Guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later, before you open the program. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
-		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.store() + "'"},
+		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"},
 		Note:     "For a core dump from another machine, use symkeep fetch instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
 
-// lldbSource returns a command for lldb that downloads a source file, and maps its folder to the copy.
+// lldbSource returns a command for lldb that downloads a source file, and maps its directory to the copy.
 func (s Server) lldbSource() Guide {
 	script := []string{
 		"import shlex, tempfile, urllib.request as web",
 		"f = lldb.frame.line_entry.file",
 		"d = tempfile.mkdtemp()",
-		`_ = web.urlretrieve("` + s.store() + `/buildid/" + lldb.frame.module.GetUUIDString().replace("-", "").lower() + "/source/" + web.quote(f.fullpath.lstrip("/")), d + "/" + f.basename)`,
+		`_ = web.urlretrieve("` + s.storeURL() + `/buildid/" + lldb.frame.module.GetUUIDString().replace("-", "").lower() + "/source/" + web.quote(f.fullpath.lstrip("/")), d + "/" + f.basename)`,
 		`lldb.debugger.HandleCommand("settings append target.source-map " + shlex.join([f.dirname or ".", d]))`,
 		`lldb.debugger.HandleCommand("frame select")`,
 	}
@@ -132,7 +132,7 @@ func (s Server) windows() Guide {
 
 func (s Server) visualStudio() Guide {
 	return Guide{ID: "visual-studio", Program: "Visual Studio", Where: "Tools > Options > Debugging > Symbols: add a location.",
-		Settings: []string{s.store()}}
+		Settings: []string{s.storeURL()}}
 }
 
 func (s Server) procmon() Guide {
@@ -148,16 +148,16 @@ func (s Server) wpa() Guide {
 
 func (s Server) vscode() Guide {
 	return Guide{ID: "vscode", Program: "Visual Studio Code", Where: "Add this to the configuration in launch.json, for C++ on Windows (cppvsdbg) and for .NET (coreclr). For gdb and lldb, use their settings.",
-		Settings: []string{"\"symbolOptions\": {\n  \"searchPaths\": [\"" + s.store() + "\"],\n  \"searchMicrosoftSymbolServer\": true\n}"}}
+		Settings: []string{"\"symbolOptions\": {\n  \"searchPaths\": [\"" + s.storeURL() + "\"],\n  \"searchMicrosoftSymbolServer\": true\n}"}}
 }
 
 func (s Server) rider() Guide {
 	return Guide{ID: "rider", Program: "Rider", Where: "Settings > Tools > External Symbols: add a symbol server.",
-		Settings: []string{s.store()}}
+		Settings: []string{s.storeURL()}}
 }
 
 func (s Server) dotnetSymbol() Guide {
-	dotnet := "--server-path " + s.store()
+	dotnet := "--server-path " + s.storeURL()
 	if s.Token {
 		dotnet = "--authenticated-server-path " + placeholder + " " + s.Addresses[0]
 	}
@@ -167,25 +167,25 @@ func (s Server) dotnetSymbol() Guide {
 
 func (s Server) sentry() Guide {
 	return Guide{ID: "sentry", Program: "Sentry", Where: "Project Settings > Debug Files > Custom Repositories: add an HTTP symbol server with the layout “Microsoft SSQP”.",
-		Settings: []string{s.store()},
+		Settings: []string{s.storeURL()},
 		Note:     "Self-hosted Sentry rejects servers with private IP addresses unless you enable connect_to_reserved_ips in Symbolicator."}
 }
 
 func (s Server) minidump() Guide {
 	return Guide{ID: "minidump", Program: "minidump-stackwalk (rust-minidump)", Where: "Prints the stack traces in a minidump. It requires .sym files.",
-		Settings: []string{"minidump-stackwalk --symbols-url=" + s.store() + "/ crash.dmp"}}
+		Settings: []string{"minidump-stackwalk --symbols-url=" + s.storeURL() + "/ crash.dmp"}}
 }
 
 func (s Server) samply() Guide {
 	return Guide{ID: "samply", Program: "samply", Where: "Opens a profile with symbols.",
-		Settings: []string{"SAMPLY_USE_DEBUGINFOD=1 DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " samply load --windows-symbol-server " + s.store() + " --breakpad-symbol-server " + s.store() + " profile.json.gz"}}
+		Settings: []string{"SAMPLY_USE_DEBUGINFOD=1 DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " samply load --windows-symbol-server " + s.storeURL() + " --breakpad-symbol-server " + s.storeURL() + " profile.json.gz"}}
 }
 
 // thenRun is the instruction for tools that cannot get their files from a server.
 const thenRun = "Run this, and then the command that it prints."
 
 func (s Server) fetch(file string) string {
-	return "symkeep fetch " + file + " -o symbols --server " + shellWord(s.store())
+	return "symkeep fetch " + file + " -o symbols --server " + shellWord(s.storeURL())
 }
 
 func (s Server) core() Guide {

@@ -8,7 +8,7 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// A Shell is a language of command lines.
+// A Shell selects the syntax and quoting rules for printed commands.
 type Shell int
 
 // Shells.
@@ -21,12 +21,12 @@ const (
 type step struct {
 	env  []string // NAME=VALUE
 	args []string // the first needs no quotes
-	dir  string   // in which it runs; empty for the current folder. Only the last step may have one
+	dir  string   // working directory; empty for the current one. Only the last step may have one
 }
 
-func run(args ...string) []step { return []step{{args: args}} }
+func singleStep(args ...string) []step { return []step{{args: args}} }
 
-// line returns a command line that ends at the first step that fails.
+// line returns a command line that runs the steps in order and stops if one fails.
 func (sh Shell) line(steps []step) string {
 	var words []string
 	for _, variable := range steps[0].env {
@@ -54,9 +54,10 @@ func (sh Shell) line(steps []step) string {
 	return first + " && " + sh.line(steps[1:])
 }
 
+// bareWords matches the arguments that need no quotes in each shell.
 var bareWords = [...]lazyre.Regexp{Sh: lazyre.New(`^[\w/.:@-][\w/.:@=+,-]*$`), PowerShell: lazyre.New(`^-*[a-zA-Z][\w-]*$`)}
 
-// Word returns a text as one argument, in which the shell expands nothing.
+// Word quotes text if necessary, so that the shell passes it unchanged as a single argument.
 func (sh Shell) Word(text string) string {
 	if bareWords[sh]().MatchString(text) {
 		return text
@@ -77,7 +78,7 @@ func IsPrintable(file string) bool {
 	return !strings.ContainsAny(filepath.ToSlash(file), "`\"\\\n\t") && defuse.Text(file) == file
 }
 
-// quotedPath returns a path as one argument in a command of gdb or lldb, or in the options of LLVM.
+// quotedPath quotes a path for use in a gdb or lldb command, or in LLVM options.
 func quotedPath(file string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`").Replace(filepath.ToSlash(file)) + `"`
 }

@@ -14,7 +14,7 @@ func TestWordsStayText(t *testing.T) {
 	words := []string{"a b", "$(echo x)", "`echo x`", "it's", "’; echo x; ‘", "‚‛", "$HOME", "*", "~", "a;b", "a&b|c", "#", "@a", "-a.b", "a,b", "{a,b}", "0x10", `a\`, "é"}
 	all := strings.Join(words, "\n")
 	steps := []step{{args: append([]string{"printf", `%s\n`}, words...)}, {[]string{"TEXT=" + all}, []string{"printenv", "TEXT"}, t.TempDir()}}
-	failing := append(run("false"), run("echo", "more")...)
+	failing := append(singleStep("false"), singleStep("echo", "more")...)
 	cache, _ := os.UserCacheDir()
 	for shell, program := range map[Shell]string{Sh: "sh", PowerShell: filepath.Join(cache, "symkeep/powershell/bin/pwsh")} {
 		t.Run(filepath.Base(program), func(t *testing.T) {

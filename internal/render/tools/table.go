@@ -1,17 +1,17 @@
-// Package tools has the one table of debuggers and profilers. The page Connect and docs/debuggers.md show its settings for a Server,
-// and `symkeep fetch` prints its settings and commands for a Folder.
+// Package tools describes how to configure each supported debugger and profiler. The Connect page and docs/debuggers.md show
+// the settings for a Server, and `symkeep fetch` prints the settings and commands for a Folder of downloaded files.
 package tools
 
-// A tool is a row of the table.
+// A tool describes one debugger or profiler. Only group and guide are required; the other fields are for `symkeep fetch`.
 type tool struct {
 	group string
 	guide func(Server) Guide
 
-	reads   Files
-	blocks  func(Folder) []Block // may be nil
-	opens   Kinds
-	command func(Input) []step // returns nil if the tool would find no symbols
-	script  string             // extension of the file from which the command reads the first block, or empty
+	reads   Files                // symbol formats that the tool understands
+	blocks  func(Folder) []Block // settings that point the tool at downloaded files
+	opens   Kinds                // inputs that command can open
+	command func(Input) []step   // returns nil if the tool would find no symbols
+	script  string               // extension of the file from which the command reads the first block, or empty
 }
 
 const (

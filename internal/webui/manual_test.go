@@ -1,10 +1,8 @@
 package webui
 
 import (
-	"html/template"
 	"io/fs"
 	"net/url"
-	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,28 +13,36 @@ import (
 
 func TestManualBeforeLogin(t *testing.T) {
 	f := beforeLogin(api.AccessToken)
-	wantPage(t, f.visit("GET", manualPath+"web.md"), 200, "<title>Web interface", `<h2 id="search">`, "<table>", `data-title="you get"`)
+	wantPage(t, f.visit("GET", manualPath+"web.md"), 200, "<title>Web interface", "On this page", `href="#search"`, `<h2 id="search">`, "<table>", `data-title="you get"`)
 	wantPage(t, f.visit("GET", manualPath+"pictures/stack.png"), 200, "PNG")
 	wantPage(t, f.visit("GET", manualPath), 200, "<title>Manual", `href="start.md"`, `!href="../`)
+	wantPage(t, f.visit("GET", manualPath+"?q=GEN-HTML"), 200, "Results for", "findings.md#gen-html")
+	wantPage(t, f.visit("GET", manualPath+"?q="+url.QueryEscape(evil)), 200, "Results for")
 	for _, name := range []string{"none.md", "pictures", "pictures/", "embed.go"} {
 		wantPage(t, f.visit("GET", manualPath+name), 404, "There is no page")
 	}
 }
 
-// TestManualLinks expects that each link inside the rendered manual leads to a file of the program, and to a heading in it.
+// TestManualLinks expects that every link to the manual, from its own pages or from a template, leads to an existing file and heading.
 func TestManualLinks(t *testing.T) {
-	rendered := map[string]string{}
-	err := fs.WalkDir(docs.Files, ".", func(name string, _ fs.DirEntry, err error) error {
-		if rendered[manualPath+name] = ""; err != nil || path.Ext(name) != ".md" {
-			return err
-		}
-		source, _ := fs.ReadFile(docs.Files, name)
-		p, err := manualPage(name, source)
-		if err == nil {
-			rendered[manualPath+name] = string(p.Content.(template.HTML))
+	m, err := loadManual()
+	if err != nil {
+		t.Fatal(err)
+	}
+	rendered := map[string]string{manualPath: ""}
+	err = fs.WalkDir(docs.Files, ".", func(name string, _ fs.DirEntry, err error) error {
+		rendered[manualPath+name] = ""
+		if page := m.Pages[name]; page != nil {
+			rendered[manualPath+name] = string(page.HTML)
 		}
 		return err
 	})
+	templates, _ := fs.Glob(templateFiles, "templates/*")
+	manualLink := regexp.MustCompile(`href="/ui/manual/[^"{]*"`)
+	for _, name := range templates {
+		source, _ := fs.ReadFile(templateFiles, name)
+		rendered[name] = strings.Join(manualLink.FindAllString(string(source), -1), " ")
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

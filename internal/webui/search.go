@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,27 +10,38 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/webui/manual"
 )
 
 const (
 	searchRows    = 20          // of each kind of result
+	manualRows    = 6           // results from the manual
 	maxSearchText = 200         // bytes; a longer text is a URL or a log
 	searchTime    = time.Second // then the visitor has to continue the search for packages
 )
 
 // A searchView is the content of the page with the results of a search.
 type searchView struct {
-	Text  string
-	Names []Link
-	More  string // address of the list with all matching packages; empty if the page shows all
+	Text   string
+	Names  []Link
+	Manual []manual.Result
+	More   string // address of the list with all matching packages; empty if the page shows all
 }
 
-// search handles the text in a search field. It lists the packages, names and ids that match. If the text is the complete id or
-// the path of a symbol, or comes from a log, the page Find explains it instead.
+// search handles the text in a search field. It lists the packages, names, IDs and manual sections that match.
+// If the text is the complete ID or path of a symbol, or comes from a log, the Crashes page explains it instead.
 func (u *UI) search(r request) (*Page, error) {
 	words := r.param("q")
-	if words == "" || len(words) > maxSearchText || strings.Contains(words, "\n") || r.param("file") != "" {
+	if words == "" || r.param("file") != "" {
 		return u.find(r)
+	}
+	m, err := loadManual()
+	if err != nil {
+		return nil, err
+	}
+	v := searchView{Text: words, Manual: m.Search(words, manualRows)}
+	if len(words) > maxSearchText || strings.Contains(words, "\n") {
+		return u.findOrManual(r, v)
 	}
 	key, isKey := dumps.PastedQuery(words)
 	if isKey && strings.ContainsAny(key, `/\`) {
@@ -49,12 +61,27 @@ func (u *UI) search(r request) (*Page, error) {
 	if len(packages.Packages) == 0 && packages.Next == "" && len(files.Builds) == 0 {
 		switch {
 		case len(files.Names) == 0 && (isKey || mayBeLog(words)):
-			return u.find(r)
-		case len(files.Names) == 1:
+			return u.findOrManual(r, v)
+		case len(files.Names) == 1 && (len(v.Manual) == 0 || isFullFileName(words, files.Names[0])):
 			return u.moduleNamed(r, files.Names[0])
 		}
 	}
-	return searchPage(r, words, packages, files), nil
+	return searchPage(r, v, packages, files), nil
+}
+
+// isFullFileName reports whether the search text is a file name including its extension, and so is not a topic in the manual.
+func isFullFileName(text, name string) bool {
+	return strings.EqualFold(text, name) && strings.Contains(name, ".")
+}
+
+// findOrManual treats the search text as a debugger log. If it contains no symbols or stack frames, it may be an error message
+// or a question, so the page shows the results from the manual instead.
+func (u *UI) findOrManual(r request, v searchView) (*Page, error) {
+	p, err := u.find(r)
+	if err == nil && p.Status == http.StatusBadRequest && len(v.Manual) > 0 {
+		return searchPage(r, v, api.PackagesPage{}, api.FileMatches{}), nil
+	}
+	return p, err
 }
 
 // mayBeLog reports whether a text may be a line of a debugger's log or of a stack. A text with only one slash is more likely a branch.
@@ -72,13 +99,12 @@ func hasID(builds []api.ModuleBuild, text string) bool {
 	})
 }
 
-func searchPage(r request, words string, packages api.PackagesPage, files api.FileMatches) *Page {
-	v := searchView{Text: words}
+func searchPage(r request, v searchView, packages api.PackagesPage, files api.FileMatches) *Page {
 	for _, name := range files.Names {
 		v.Names = append(v.Names, Link{name, modulePath(name)})
 	}
 	if packages.Next != "" {
-		v.More = packagesWith(url.Values{"search": {words}})
+		v.More = packagesWith(url.Values{"search": {v.Text}})
 	}
 	ids := &Table{ID: "files", Caption: "Files with a matching ID", Columns: []string{"File", "Ids", "Package", "State", "Pushed", "Also in"}}
 	for _, b := range files.Builds {
@@ -87,7 +113,7 @@ func searchPage(r request, words string, packages api.PackagesPage, files api.Fi
 		})
 	}
 	tables := slices.DeleteFunc([]*Table{packageTable(r, packages.Packages), ids}, func(t *Table) bool { return len(t.Rows) == 0 })
-	return &Page{Title: "Search for " + words, Template: "search", Tables: tables, Content: v}
+	return &Page{Title: "Search for " + v.Text, Template: "search", Tables: tables, Content: v}
 }
 
 // listPackages returns a page of packages. The API ends a search early if few packages match, so listPackages continues it for

@@ -21,14 +21,17 @@ func TestSearch(t *testing.T) {
 		{"4f2a91c0", true, api.FileMatches{}, []string{"Search for", pagePath}}, // a commit looks like a build id
 		{"3249d99d", false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"Search for", "shop.pdb", id}},
 		{"pdb", false, api.FileMatches{Names: []string{"a.pdb", "b.pdb"}}, []string{"/ui/modules/a.pdb", "/ui/modules/b.pdb"}},
-		{"A B", false, api.FileMatches{Names: []string{"a b.pdb"}}, []string{"<h1>a b.pdb", "ABC1"}},
-		{"feature/none", false, api.FileMatches{}, []string{"Nothing matches."}},
+		{"A B.pdb", false, api.FileMatches{Names: []string{"a b.pdb"}}, []string{"<h1>a b.pdb", "ABC1"}},
+		{"webhooks", false, api.FileMatches{Names: []string{"webhooks.dll"}}, []string{"/ui/modules/webhooks.dll", "notifications.md", "<mark>"}},
+		{"error: GEN-HTML", false, api.FileMatches{}, []string{"Search for", "findings.md#gen-html"}},
+		{"zebra/okapi", false, api.FileMatches{}, []string{"Nothing matches."}},
 		{id, false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"Why is my symbol not found?"}},
 		{id, false, api.FileMatches{}, []string{"Why is my symbol not found?"}},
 		{"a.pdb/" + id + "/a.pdb", true, api.FileMatches{}, []string{"Why is my symbol not found?"}},
 	} {
 		f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
 		f.answers["GET /api/v1/files"], f.answers["GET /api/v1/find"] = tt.files, api.FindResponse{Query: tt.text, Answer: api.AnswerNeverSeen}
+		f.answers["POST /api/v1/symbolicate/file"] = invalidFile("not a crash")
 		if !tt.packages {
 			f.answers["GET /api/v1/packages"] = api.PackagesPage{}
 		}

@@ -43,6 +43,17 @@ document.addEventListener("click", async (event) => {
   setTimeout(() => { button.textContent = label; }, 1500);
 });
 
+// On narrow screens, the manual's navigation is above the text, so it starts collapsed.
+for (const details of document.querySelectorAll("[data-collapse-below]")) {
+  details.open = matchMedia(`(width > ${details.dataset.collapseBelow})`).matches;
+}
+
+// Scroll the manual's sidebar to the current page if that is near the end of the list.
+const currentPage = document.querySelector(".sidebar [aria-current]");
+if (currentPage?.getBoundingClientRect().bottom > innerHeight) {
+  currentPage.closest(".sidebar").scrollTop = currentPage.offsetTop - innerHeight / 2;
+}
+
 // The search field suggests names of files.
 const search = document.querySelector("[list=names]");
 search?.addEventListener("input", async () => {

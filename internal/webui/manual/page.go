@@ -1,0 +1,176 @@
+package manual
+
+import (
+	"html/template"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/extension"
+	tableast "github.com/yuin/goldmark/extension/ast"
+	"github.com/yuin/goldmark/text"
+
+	"symkeep/internal/sys/lazyre"
+)
+
+// A Page is one rendered Markdown file.
+type Page struct {
+	Name     string // path of the file
+	Title    string
+	HTML     template.HTML
+	Contents []Heading // second- and third-level headings
+
+	sections []*section
+}
+
+// A Heading is a position on a page that links can point to.
+type Heading struct {
+	Text, Anchor string
+	Level        int // 1 for the page title
+}
+
+// A section is the unit of search results. It is either the text between two headings, or the table row of a finding code.
+type section struct {
+	Heading
+	page    *Page
+	blocks  []string // plain text of each paragraph, table row and code block
+	defines []string // flags and other identifiers that begin a table row or a line of help text
+}
+
+var (
+	notInAnchor = lazyre.New(`[^\p{L}\p{N} _-]`) // characters that GitHub omits from anchors
+	findingCode = lazyre.New(`^[A-Z]+(-[A-Z0-9]+)+$`)
+	flagInHelp  = lazyre.New(`(?m)^ +(?:-\w, )?(--[\w-]+)(?:\S*| \S+)  `)
+)
+
+// scrollable lets keyboard users scroll wide code blocks and tables.
+var scrollable = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="scroll" tabindex="0"><table>`, "</table>", "</table></div>")
+
+func newMarkdown() goldmark.Markdown {
+	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignNone))
+	return goldmark.New(goldmark.WithExtensions(tables))
+}
+
+func parse(source []byte) ast.Node { return newMarkdown().Parser().Parse(text.NewReader(source)) }
+
+// A pageBuilder collects the sections of a page, and adds the attributes that its HTML needs to the syntax tree.
+type pageBuilder struct {
+	page    *Page
+	source  []byte
+	anchors map[string]int // how often each anchor has occurred
+	current *section
+}
+
+func renderPage(name string, source []byte) (*Page, error) {
+	b := pageBuilder{page: &Page{Name: name}, source: source, anchors: map[string]int{}}
+	b.current = &section{} // text before the title is not searched
+	document := parse(source)
+	for _, n := range descendants(document) {
+		switch n := n.(type) {
+		case *ast.Heading:
+			b.addHeading(n)
+		case *ast.Paragraph, *ast.TextBlock:
+			b.current.blocks = append(b.current.blocks, plainText(n, source))
+		case *ast.FencedCodeBlock, *ast.CodeBlock:
+			b.addCode(string(n.Lines().Value(source)))
+		case *tableast.TableRow:
+			b.addRow(n)
+		case *ast.Link:
+			b.replaceOutsideLink(n)
+		}
+	}
+	var html strings.Builder
+	if err := newMarkdown().Renderer().Render(&html, source, document); err != nil {
+		return nil, err
+	}
+	b.page.HTML = template.HTML(scrollable.Replace(html.String())) // the renderer escapes text and omits raw HTML
+	return b.page, nil
+}
+
+// addSection starts a section at a node, and gives the node the same anchor that GitHub would give a heading.
+func (b *pageBuilder) addSection(n ast.Node, title string, level int) *section {
+	anchor := strings.ReplaceAll(notInAnchor().ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+	earlier := b.anchors[anchor]
+	b.anchors[anchor]++
+	if earlier > 0 {
+		anchor += "-" + strconv.Itoa(earlier)
+	}
+	n.SetAttributeString("id", anchor)
+	s := &section{Heading: Heading{Text: title, Anchor: anchor, Level: level}, page: b.page}
+	b.page.sections = append(b.page.sections, s)
+	return s
+}
+
+func (b *pageBuilder) addHeading(n *ast.Heading) {
+	b.current = b.addSection(n, plainText(n, b.source), n.Level)
+	if b.page.Title == "" {
+		b.page.Title = b.current.Text
+	} else if n.Level <= 3 {
+		b.page.Contents = append(b.page.Contents, b.current.Heading)
+	}
+}
+
+func (b *pageBuilder) addCode(code string) {
+	b.current.blocks = append(b.current.blocks, code)
+	for _, match := range flagInHelp().FindAllStringSubmatch(code, -1) {
+		b.current.defines = append(b.current.defines, match[1])
+	}
+}
+
+func (b *pageBuilder) addRow(row *tableast.TableRow) {
+	var cells []string
+	header := row.Parent().FirstChild().FirstChild()
+	for cell := row.FirstChild(); cell != nil && header != nil; cell = cell.NextSibling() {
+		cell.SetAttributeString("data-title", plainText(header, b.source)) // phones show the column heading in each cell
+		cells = append(cells, plainText(cell, b.source))
+		header = header.NextSibling()
+	}
+	if findingCode().MatchString(cells[0]) {
+		s := b.addSection(row, cells[0], b.current.Level+1)
+		s.blocks = []string{strings.Join(cells[1:], " – ")}
+		return
+	}
+	b.current.blocks = append(b.current.blocks, strings.Join(cells, " – "))
+	for _, w := range splitWords(cells[0]) {
+		if w.identifier != "" {
+			b.current.defines = append(b.current.defines, w.identifier)
+		}
+	}
+}
+
+// replaceOutsideLink turns a link into plain text if it points to a file outside the manual, which the server cannot show.
+func (b *pageBuilder) replaceOutsideLink(link *ast.Link) {
+	target := path.Join(path.Dir(b.page.Name), string(link.Destination))
+	target, outside := strings.CutPrefix(target, "../")
+	if !outside {
+		return
+	}
+	label := plainText(link, b.source)
+	file, _, _ := strings.Cut(target, "#")
+	if !strings.Contains(label, file) {
+		label += " (" + file + " in the release)"
+	}
+	link.Parent().ReplaceChild(link.Parent(), link, ast.NewString([]byte(label)))
+}
+
+func descendants(n ast.Node) (all []ast.Node) {
+	for child := n.FirstChild(); child != nil; child = child.NextSibling() {
+		all = append(append(all, child), descendants(child)...)
+	}
+	return all
+}
+
+func plainText(n ast.Node, source []byte) string {
+	var b strings.Builder
+	for _, d := range descendants(n) {
+		if t, ok := d.(*ast.Text); ok {
+			b.Write(t.Value(source))
+			if t.SoftLineBreak() {
+				b.WriteByte(' ')
+			}
+		}
+	}
+	return b.String()
+}

@@ -3,11 +3,14 @@
 package e2e
 
 import (
+	"archive/zip"
+	"bytes"
 	"encoding/json"
 	"encoding/pem"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -74,7 +77,26 @@ func (q scopeRequest) send(t *testing.T, method string, n *node, token string) s
 		t.Errorf("%s: Cache-Control %q allows shared caches", q.path, cache)
 	}
 	body, _ := io.ReadAll(resp.Body)
+	if resp.Header.Get("Content-Type") == "application/zip" {
+		body = zipContents(t, body)
+	}
 	return fmt.Sprintf("%d %s", resp.StatusCode, body)
+}
+
+// zipContents returns the names and contents of all files in an archive.
+func zipContents(t *testing.T, archive []byte) (all []byte) {
+	r, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range r.File {
+		data, err := fs.ReadFile(r, f.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = fmt.Appendf(all, "%s\n%s\n", f.Name, data)
+	}
+	return all
 }
 
 func scopePDB(i int) string {
@@ -107,6 +129,7 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 	}
 	for _, id := range packages {
 		get("/api/v1/packages/"+id, "/api/v1/packages/"+id+"?wait=1s", "/api/v1/packages/"+id+"/files", "/api/v1/packages/"+id+"/files/0", "/ui/packages/"+id)
+		get("/api/v1/packages/" + id + "/zip")
 	}
 	for i := 1; i <= 4; i++ {
 		id, name := strings.Repeat(fmt.Sprint(i), 40), fmt.Sprintf("m%d.so", i)
@@ -237,7 +260,12 @@ func TestPublicSymbols(t *testing.T) {
 	if r := do("cluster", "access", "--sources", "token"); !strings.Contains(r.stderr, "warning: ") {
 		t.Errorf("no warning that reads stay open: %s", r.stderr)
 	}
-	for _, q := range append(sourceRequests(dir, 1), scopeRequest{path: "/api/v1/packages/" + string(id) + "/files/2"}) {
+	zipPath := "/api/v1/packages/" + string(id) + "/zip"
+	withoutSources := scopeRequest{path: zipPath + "?sources=false"}.answer(t, n, noSources)
+	if !strings.Contains(withoutSources, "m1.pdb") || strings.Contains(withoutSources, "// confidential") {
+		t.Errorf("zip without sources: %.500q", withoutSources)
+	}
+	for _, q := range append(sourceRequests(dir, 1), scopeRequest{path: zipPath}, scopeRequest{path: "/api/v1/packages/" + string(id) + "/files/2"}) {
 		for _, token := range []string{admin, "", noSources, admin} {
 			if got := q.answer(t, n, token); strings.Contains(got, "// confidential") != (token == admin) {
 				t.Errorf("%s with token %q: %.500q", q.path, token, got)

@@ -102,6 +102,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 		sentry.Routes(n, n.chunks),
 		apiv1.Packages(n.packageTable),
 		apiv1.Downloads(n.packageTable, served),
+		apiv1.ZipDownloads(n.packageTable, served),
 		apiv1.Releases(n.releases),
 		apiv1.Acceptances(n.releases),
 		apiv1.Dependencies(n.releases),

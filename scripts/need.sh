@@ -2,7 +2,7 @@
 # need.sh GROUP... installs what a make target runs, if it is missing.
 #
 #   race       a C compiler, for go test -race
-#   cab        cabextract, gcab, 7z, bsdtar: other people's cabinet readers
+#   cab        cabextract, gcab, 7z, bsdtar, unzip: third-party cabinet and zip readers
 #   archives   xz, zstd, bzip2, dpkg-deb, rpmbuild: what archives are made with, beside those
 #   installers wixl, msitools, mksquashfs, makensis, cpio, genisoimage, and asar in CACHE/npm; wants node
 #   debuggers  gdb, debuginfod-find, elfutils, lldb, llvm tools, clang, lld, binutils
@@ -57,7 +57,7 @@ SEAWEEDFS=4.18
 commands() {
 	case $1 in
 	race) echo "gcc" ;;
-	cab) echo "cabextract gcab 7z|7za bsdtar" ;;
+	cab) echo "cabextract gcab 7z|7za bsdtar unzip" ;;
 	archives) echo "xz zstd bzip2 dpkg-deb rpmbuild" ;;
 	installers) echo "wixl msiinfo msibuild mksquashfs makensis cpio genisoimage" ;;
 	debuggers)
@@ -93,7 +93,7 @@ commands() {
 packages() {
 	case $1 in
 	race) echo "gcc libc6-dev" ;;
-	cab) echo "cabextract gcab p7zip-full libarchive-tools" ;;
+	cab) echo "cabextract gcab p7zip-full libarchive-tools unzip" ;;
 	archives) echo "xz-utils zstd bzip2 dpkg rpm" ;;
 	installers) echo "wixl msitools squashfs-tools nsis cpio genisoimage" ;;
 	debuggers) echo "gdb debuginfod elfutils binutils gcc libc6-dev lldb-$LLVM llvm-$LLVM clang-$LLVM lld-$LLVM" ;;

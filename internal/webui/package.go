@@ -49,6 +49,11 @@ func (v packageView) CanUndelete() bool { return api.ChangeUndelete.Affects(v.Pa
 // CanRetry reports whether the package can be validated again.
 func (v packageView) CanRetry() bool { return api.ChangeRetry.Affects(v.Package) && !v.Gone() }
 
+// CanDownload reports whether the package can be downloaded as a zip archive.
+func (v packageView) CanDownload() bool {
+	return v.State == catalog.StateGood && v.Files <= api.MaxZipFiles
+}
+
 // Gone reports whether the files of a failed package have been deleted, because it failed too long ago.
 func (v packageView) Gone() bool {
 	return v.State == catalog.StateFailed && time.Since(v.VerdictAt) > keptFor

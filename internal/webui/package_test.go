@@ -173,7 +173,7 @@ func TestPackageFiles(t *testing.T) {
 	wantPage(t, newFakeAPI(catalog.RoleReader, catalog.StateFailed).visit("GET", target), 200,
 		"PDB-TRUNC", "What to do", "In bin/", ">a b.pdb</a>", `"mark bad">PDB-TRUNC`, "<details>", "a b.pdb/0100", "!Download", "!source lines")
 	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
-	wantPage(t, f.visit("GET", target), 200, "Debuggers can download the 1 file in", ">a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
+	wantPage(t, f.visit("GET", target), 200, "Debuggers can download the 1 file in", `/zip">Download as zip<`, ">a b.pdb</a>", "ABC1", "source lines for 97% of the code", ">lines 97%<", `href="/api/v1/packages/`+string(pageID)+`/files/0" download`)
 	wantPage(t, f.visit("GET", target+"?export=csv&table=files"), 200, "bin/a b.pdb,pdb,x64,1000,source lines,a b.pdb/0100")
 }
 

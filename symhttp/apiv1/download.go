@@ -1,6 +1,7 @@
 package apiv1
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -45,12 +46,9 @@ func (h downloads) file(rq *symhttp.Request) error {
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()
-	p, err := h.node.PackageStatus(ctx, id, 0)
+	p, err := goodPackage(ctx, h.node, id)
 	if err != nil {
 		return err
-	}
-	if p.State != catalog.StateGood {
-		return fmt.Errorf("package %s is %s: only good packages can be downloaded: %w", id, p.State, catalog.ErrConflict)
 	}
 	page, err := h.node.ListFiles(ctx, id, no-1, 1)
 	if err != nil {
@@ -60,8 +58,19 @@ func (h downloads) file(rq *symhttp.Request) error {
 		return fmt.Errorf("package %s has no file %d: %w", id, no, catalog.ErrNotFound)
 	}
 	f := page.Files[0]
-	if access.ScopeOf(ctx).NoSources && (f.Source != "" || f.Kind.MayBeSource()) {
+	if access.ScopeOf(ctx).NoSources && mayBeSource(f) {
 		return fmt.Errorf("file %d of package %s may contain source code, so it requires a token with source access: %w", no, id, api.ErrRefused)
 	}
 	return h.sender.SendFile(rq.RequestCtx, catalog.Candidate{Package: id, File: f.No, Name: symid.BaseName(f.Path), Digest: f.SHA256, State: p.State})
 }
+
+// goodPackage returns a package, or an error if its files must not be downloaded.
+func goodPackage(ctx context.Context, node PackageTable, id catalog.PackageID) (catalog.Package, error) {
+	p, err := node.PackageStatus(ctx, id, 0)
+	if err == nil && p.State != catalog.StateGood {
+		err = fmt.Errorf("package %s is %s: only good packages can be downloaded: %w", id, p.State, catalog.ErrConflict)
+	}
+	return p.Package, err
+}
+
+func mayBeSource(f catalog.File) bool { return f.Source != "" || f.Kind.MayBeSource() }

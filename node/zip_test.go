@@ -1,0 +1,125 @@
+package node
+
+import (
+	"archive/zip"
+	"bytes"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/internal/testenv/tooltest"
+)
+
+func zipPath(id catalog.PackageID) string { return "/api/v1/packages/" + string(id) + "/zip" }
+
+// TestZipDownload downloads a package with paths that Windows cannot store, through a node that has lost one of its replicas.
+func TestZipDownload(t *testing.T) {
+	var files []content
+	for i, dir := range []string{"bin/", "BIN/", "aux/", "größe/", "what?/"} {
+		f := breakpad(uint64(i), 100+i*100_000)
+		f.path = dir + f.path
+		files = append(files, f)
+	}
+	wantPaths := []string{"files/bin/lib0.so.sym", "renamed/1/lib1.so.sym", "renamed/2/lib2.so.sym", "files/größe/lib3.so.sym", "renamed/4/lib4.so.sym"}
+	var archive []byte
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 2)[0]
+		id := n.push("app", files...)
+		if err := n.blobs.Quarantine(files[3].digest(), "lost"); err != nil {
+			t.Fatal(err)
+		}
+		for range 40 { // more than may run at once, so each request must return its share of the budget
+			resp, err := n.web.Head(n.c.Base() + zipPath(id))
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+		}
+		_, archive = n.get(zipPath(id))
+	})
+	check := func(t *testing.T, extracted fs.FS) {
+		list, _ := fs.ReadFile(extracted, exported.ContentsName)
+		contents, err := exported.Read(bytes.NewReader(list))
+		if err != nil || len(contents.Files) != len(files) {
+			t.Fatalf("list of contents = %s, %v", list, err)
+		}
+		for i, path := range wantPaths {
+			if got, err := fs.ReadFile(extracted, path); err != nil || !bytes.Equal(got, files[i].bytes) {
+				t.Errorf("%s = %d bytes, %v, want the contents of %s", path, len(got), err, files[i].path)
+			}
+		}
+	}
+	r, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
+	if err != nil {
+		t.Fatalf("%v: %.200q", err, archive)
+	}
+	check(t, r)
+	for tool, verb := range map[string]string{"unzip": "-q", "7z": "x"} {
+		t.Run(tool, func(t *testing.T) {
+			cmd := exec.Command(tooltest.Need(t, tool), verb, "package.zip")
+			cmd.Dir = t.TempDir()
+			cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
+			if err := os.WriteFile(filepath.Join(cmd.Dir, "package.zip"), archive, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if output, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, output)
+			}
+			check(t, os.DirFS(cmd.Dir))
+		})
+	}
+}
+
+// TestZipAborted expects that a download that cannot be completed fails both as an HTTP response and as an archive.
+func TestZipAborted(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		large, last := breakpad(1, 4<<20), breakpad(2, 100)
+		wantAborted := func(why string, interrupt func(catalog.PackageID) error) {
+			id := n.push(why, large, last)
+			resp, err := n.web.Get(n.c.Base() + zipPath(id))
+			if err != nil || resp.StatusCode != http.StatusOK {
+				t.Fatalf("%s: the download did not start: %v, %v", why, resp, err)
+			}
+			defer resp.Body.Close()
+			if err := interrupt(id); err != nil {
+				t.Fatal(err)
+			}
+			body, readErr := io.ReadAll(resp.Body)
+			_, zipErr := zip.NewReader(bytes.NewReader(body), int64(len(body)))
+			if readErr == nil || zipErr == nil {
+				t.Errorf("%s: download error = %v, archive error = %v, want both", why, readErr, zipErr)
+			}
+		}
+		wantAborted("deleted", func(id catalog.PackageID) error { return n.DeletePackage(t.Context(), id, api.DeleteRequest{}) })
+		wantAborted("lost", func(catalog.PackageID) error { return n.blobs.Quarantine(last.digest(), "lost") })
+	})
+}
+
+func TestZipOnlyOfGoodPackages(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		good, broken := breakpad(1, 100), content{"app.pdb", []byte("<html>Not found</html>")}
+		failed := n.open("failed", good, broken)
+		n.commit(failed, good, broken)
+		n.await(failed)
+		purged := n.push("purged", breakpad(2, 100))
+		if err := n.PurgePackage(t.Context(), purged, api.DeleteRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		for state, id := range map[string]catalog.PackageID{"failed": failed, "purged": purged, "open": n.open("open", good)} {
+			if status, body := n.get(zipPath(id)); status != http.StatusConflict || !strings.Contains(string(body), "is "+state) {
+				t.Errorf("zip of a %s package = %d %.200q, want 409", state, status, body)
+			}
+		}
+	})
+}

@@ -1,0 +1,204 @@
+package apiv1
+
+import (
+	"archive/zip"
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"unicode"
+
+	"golang.org/x/sync/semaphore"
+
+	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/exported"
+	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
+)
+
+// A zip archive ends with a list of all its entries, so a download needs memory in proportion to its number of files.
+const (
+	zipFileBudget = 2 * api.MaxZipFiles // files in all running downloads together
+	minZipCost    = zipFileBudget / 32  // limits the number of small downloads, which also need buffers
+)
+
+// A zipEntryWriter copies stored files into an archive. *debugger.Handler implements it.
+type zipEntryWriter interface {
+	AddToZip(archive *zip.Writer, header zip.FileHeader, file catalog.Candidate) error
+}
+
+// ZipDownloads returns the route that downloads a whole package. The archive has the same layout as a package that
+// `symkeep fetch` has downloaded, so its paths are valid on every system and `symkeep import` can read it once extracted.
+func ZipDownloads(node PackageTable, entries zipEntryWriter) symhttp.Group {
+	h := zipDownloads{node: node, entries: entries, budget: semaphore.NewWeighted(zipFileBudget)}
+	sources := openapi.InQuery[bool]("sources", "set to false to leave out files that may contain source code")
+	handler := download(h.send, packageParam, sources)
+	return group(symhttp.Get("/api/v1/packages/*/zip", reader, handler, "download a good package as a zip archive").Filtered())
+}
+
+type zipDownloads struct {
+	node    PackageTable
+	entries zipEntryWriter
+	budget  *semaphore.Weighted
+}
+
+func (h zipDownloads) send(rq *symhttp.Request) error {
+	id, err := catalog.ParsePackageID(rq.Args[0])
+	if err != nil {
+		return err
+	}
+	withSources, err := strconv.ParseBool(cmp.Or(rq.Query("sources"), "true"))
+	if err != nil {
+		return symhttp.Refuse(http.StatusBadRequest, "sources %q: expected true or false", symhttp.Clip(rq.Query("sources")))
+	}
+	ctx, cancel := rq.Call()
+	defer cancel()
+	p, err := goodPackage(ctx, h.node, id)
+	if err != nil {
+		return err
+	}
+	if p.Files > api.MaxZipFiles {
+		return symhttp.Refuse(http.StatusBadRequest, "package %s contains %d files, but zip downloads are limited to %d: use `symkeep fetch --product` instead",
+			id, p.Files, api.MaxZipFiles)
+	}
+	cost := int64(max(p.Files, minZipCost))
+	if !h.budget.TryAcquire(cost) {
+		return fmt.Errorf("this node is busy with other zip downloads: try another node, or try again later: %w", catalog.ErrUnavailable)
+	}
+	release := sync.OnceFunc(func() { h.budget.Release(cost) })
+	files, err := h.selectFiles(ctx, p, withSources)
+	if err != nil {
+		release()
+		return err
+	}
+	name := zipName(p)
+	if len(files) < p.Files {
+		name += "-without-sources"
+	}
+	rq.Server.Stamp(rq.RequestCtx)
+	rq.SetContentType("application/zip")
+	rq.Response.Header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + ".zip"}))
+	rq.Response.Header.Set("Cache-Control", "no-store")
+
+	streamCtx := rq.Context() // without the deadline of ctx
+	contents := exported.New(p, files)
+	write := func(w io.Writer) error { return h.writeArchive(streamCtx, w, contents) }
+	rq.SetBodyStream(&zipBody{write: write, release: release, id: id, server: rq.Server, conn: rq.Conn()}, -1)
+	return nil
+}
+
+// selectFiles lists the files for the archive. It only leaves out source files on request, so that a token without source access
+// never receives a partial archive unexpectedly.
+func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSources bool) ([]catalog.File, error) {
+	var files []catalog.File
+	for listed := 0; listed < p.Files; {
+		page, err := h.node.ListFiles(ctx, p.ID, listed-1, api.MaxFilesPerRequest)
+		if err != nil {
+			return nil, err
+		}
+		if len(page.Files) == 0 {
+			return nil, fmt.Errorf("package %s was deleted while its files were being listed: %w", p.ID, catalog.ErrConflict)
+		}
+		listed += len(page.Files)
+		for _, f := range page.Files {
+			if mayBeSource(f) && !withSources {
+				continue
+			}
+			if mayBeSource(f) && access.ScopeOf(ctx).NoSources {
+				return nil, fmt.Errorf("package %s may contain source code: use a token with source access, or add ?sources=false: %w", p.ID, api.ErrRefused)
+			}
+			files = append(files, catalog.File{Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256}) // drops keys and findings to save memory
+		}
+	}
+	return files, nil
+}
+
+// zipName returns a file name such as "shop-2.3-N5RAYE7B". The end of the ID distinguishes the packages of one version.
+func zipName(p catalog.Package) string {
+	safe := func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune(".+-", r) {
+			return r
+		}
+		return '_'
+	}
+	return strings.Map(safe, fmt.Sprintf("%.32s-%.32s-%s", p.Product, p.Version, p.ID[len(p.ID)-8:]))
+}
+
+// writeArchive writes the list of contents, followed by the files. After an error it deliberately omits the central directory,
+// so that zip tools reject the partial archive.
+func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, contents exported.Contents) error {
+	newHeader := func(name string) *zip.FileHeader {
+		header := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: contents.Built.UTC()}
+		header.SetMode(0o644)
+		return header
+	}
+	buffered := bufio.NewWriterSize(w, 64<<10)
+	archive := zip.NewWriter(buffered)
+	list, err := archive.CreateHeader(newHeader(exported.ContentsName))
+	if err != nil {
+		return err
+	}
+	encoder := json.NewEncoder(list)
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(contents); err != nil {
+		return err
+	}
+	for _, f := range contents.Files {
+		if _, err := goodPackage(ctx, h.node, contents.Package); err != nil { // it may be deleted or purged during the download
+			return err
+		}
+		if f.Size == 0 { // an empty file has no blob
+			_, err = archive.CreateHeader(newHeader(f.Local))
+		} else {
+			err = h.entries.AddToZip(archive, *newHeader(f.Local), catalog.Candidate{Package: contents.Package, Digest: f.SHA256})
+		}
+		if err != nil {
+			return fmt.Errorf("file %q: %w", f.Path, err)
+		}
+	}
+	if err := archive.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
+
+// A zipBody is a response body that is generated while it is sent. Fasthttp calls WriteTo and Close, but never Read.
+type zipBody struct {
+	write   func(io.Writer) error
+	release func()
+	id      catalog.PackageID
+	server  *symhttp.Server
+	conn    net.Conn
+}
+
+func (*zipBody) SupportsBodyWriteTo() bool { return true }
+func (*zipBody) Read([]byte) (int, error)  { return 0, errors.ErrUnsupported }
+
+// WriteTo resets the connection after an error, because some clients and proxies treat a normal close as a complete response.
+func (b *zipBody) WriteTo(w io.Writer) (int64, error) {
+	err := b.write(b.server.Config().Pace().Writer(w, b.conn))
+	if err == nil {
+		return 0, nil
+	}
+	b.server.Log().Warn("zip download aborted", "package", string(b.id), "err", err)
+	if c, ok := b.conn.(interface{ BreakOff() }); ok {
+		c.BreakOff()
+	}
+	return 0, err
+}
+
+func (b *zipBody) Close() error {
+	b.release()
+	return nil
+}

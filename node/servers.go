@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/webui"
+	"symkeep/node/internal/history"
 	"symkeep/node/programs"
 	"symkeep/symhttp"
 	"symkeep/symhttp/apiv1"
@@ -23,6 +24,7 @@ import (
 type servers struct {
 	public, peer, join *symhttp.Server
 	debuggers          *debugger.Handler // of public
+	history            *history.Service
 }
 
 func (n *Node) newServers() (s servers, err error) {
@@ -62,6 +64,10 @@ func (n *Node) newServers() (s servers, err error) {
 		peerv1.Indexes(n.symbols),
 		peerv1.Objects(n.repl.RunObjectTask, n.repl.OpenObject),
 	)
+	if err != nil {
+		return s, err
+	}
+	s.history, err = n.mountHistory(s)
 	return s, err
 }
 

@@ -11,6 +11,7 @@ type Chart struct {
 	Caption string
 	Series  []string // names of the parts of each bar, from bottom to top; style.css has a color for each name
 	Days    []Day
+	Warning string // shown below the chart if its data is incomplete
 }
 
 // A Day is a bar of a Chart.
@@ -44,12 +45,17 @@ func (c Chart) First() string { return c.Days[0].Name }
 // Last returns the name of the last day.
 func (c Chart) Last() string { return c.Days[len(c.Days)-1].Name }
 
-// Top returns the end of the scale: a round number that no day exceeds, and whose half is a whole number.
+// Top returns the end of the scale, which no day exceeds.
 func (c Chart) Top() int {
 	most := 0
 	for _, d := range c.Days {
 		most = max(most, d.Sum())
 	}
+	return roundScale(most)
+}
+
+// roundScale rounds up to a number that makes a good end of a scale, and whose half is a whole number.
+func roundScale(most int) int {
 	for unit := 1; ; unit *= 10 {
 		for _, step := range []int{2, 4, 6, 10} {
 			if step*unit >= most {
@@ -61,6 +67,14 @@ func (c Chart) Top() int {
 
 // Half returns the middle of the scale.
 func (c Chart) Half() int { return c.Top() / 2 }
+
+// Total returns the sum of one series over all days.
+func (c Chart) Total(series int) (total int) {
+	for _, d := range c.Days {
+		total += d.Values[series]
+	}
+	return total
+}
 
 // Sum returns the sum of the values of a day.
 func (d Day) Sum() (sum int) {
@@ -99,18 +113,15 @@ func (c Chart) Title(day int) string {
 
 // Summary describes the chart in a sentence, for people who cannot see it.
 func (c Chart) Summary() string {
-	totals, busiest := make([]int, len(c.Series)), Day{}
+	var busiest Day
 	for _, d := range c.Days {
-		for i, v := range d.Values {
-			totals[i] += v
-		}
 		if d.Sum() > busiest.Sum() {
 			busiest = d
 		}
 	}
 	text := c.Caption + ":"
 	for i, name := range c.Series {
-		text += fmt.Sprintf(" %s %s,", render.Number(totals[i]), name)
+		text += fmt.Sprintf(" %s %s,", render.Number(c.Total(i)), name)
 	}
 	if busiest.Name == "" {
 		return text + " no activity"

@@ -18,9 +18,10 @@ type overviewView struct {
 	Disk      string
 	Start     *builds // how to push; nil if there are packages
 	Verdicts  Chart
-	Misses    Chart
-	Missing   int    // number of symbols that debuggers requested and no package has
-	Counted   string // age of verdicts and storage; empty if they are up to date
+	Downloads Chart
+	DiskChart *diskChart // nil if the other nodes have not responded in time
+	Missing   int        // number of symbols that debuggers requested and no package has
+	Counted   string     // age of verdicts and storage; empty if they are up to date
 }
 
 // nodesTime is how long the first page waits for answers of other nodes.
@@ -35,6 +36,7 @@ func (u *UI) overview(r request) (*Page, error) {
 	cluster := u.lastCluster.request(r.Context(), u.api.Cluster)
 	failures := u.lastFailures.request(r.Context(), u.api.UnfixedFailures)
 	usage := u.lastUsage.request(r.Context(), u.api.Usage)
+	history := u.lastHistory.request(r.Context(), u.api.History)
 	missing := u.lastMissing.request(r.Context(), func(ctx context.Context) (api.MissingSymbols, error) {
 		return u.api.Missing(ctx, api.MissingQuery{Limit: attentionRows + 1})
 	})
@@ -66,7 +68,7 @@ func (u *UI) overview(r request) (*Page, error) {
 		return nil, err
 	}
 	if m != nil {
-		v.Misses, v.Missing = missesChart(m.Days), m.Total
+		v.Missing = m.Total
 		v.Attention.addMisses(*m)
 	}
 	v.Checking = v.Cluster == nil || m == nil
@@ -87,7 +89,16 @@ func (u *UI) overview(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Partial = v.Checking || v.Attention.Backup.Restore != nil || use == nil || sums.At.IsZero() || v.Start != nil
+	h, err := history(waitCtx)
+	if err != nil {
+		return nil, err
+	}
+	if h != nil {
+		v.Downloads = downloadsChart(*h, time.Now())
+		v.DiskChart = newDiskChart(*h, time.Now())
+	}
+	stillLoading := v.Checking || use == nil || h == nil || sums.At.IsZero()
+	v.Partial = stillLoading || v.Attention.Backup.Restore != nil || v.Start != nil
 	latest, storage := packageTable(r, list.Packages), productTable(nil)
 	if use != nil {
 		storage = productTable(use.Products)

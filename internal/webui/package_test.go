@@ -125,6 +125,7 @@ func newFakeAPI(role catalog.Role, state catalog.State) *fakeAPI {
 		"POST /api/v1/packages/plan":                            api.PackagesPlan{},
 		"GET /api/v1/modules/a b.pdb":                           api.ModulePage{Builds: []api.ModuleBuild{{File: file, Package: pageID, Product: evil, Version: "1", State: state}}},
 		"GET /api/v1/cluster/retention":                         api.Retention{},
+		"GET /api/v1/history":                                   api.History{},
 		"GET /api/v1/connect":                                   api.ClientSettings{},
 		"GET /api/v1/cluster/mail":                              api.ClusterMail{},
 		"GET /api/v1/releases/failures":                         api.UnfixedFailures{},
@@ -144,7 +145,7 @@ func newFakeAPI(role catalog.Role, state catalog.State) *fakeAPI {
 
 func TestPackagePages(t *testing.T) {
 	for target, want := range map[string][]string{
-		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "2.0 MiB", "7 requests, most on 2026-05-17", "3 missing symbols"},
+		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "2.0 MiB", "Downloads and misses", "3 missing symbols"},
 		"/ui/usage": {"Deduplication saves 4.0 MiB", "compression saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 did not respond"},
 		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "selected>failed", "before=" + string(pageID), "Next page"},
 		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "/ui/modules/a%20b.pdb", "Validate again"},

@@ -32,6 +32,7 @@ type UI struct {
 	lastCopies   slowAnswer[api.RunningCopies]
 	lastMissing  slowAnswer[api.MissingSymbols]
 	lastFailures slowAnswer[api.UnfixedFailures]
+	lastHistory  slowAnswer[api.History]
 	lastUsage    slowAnswer[api.Usage]
 }
 

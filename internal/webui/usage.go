@@ -13,6 +13,7 @@ import (
 // A usageView is the content of the page about disk use.
 type usageView struct {
 	api.Usage
+	Chart   *diskChart
 	Counted string // age of the numbers; empty if they are up to date
 }
 
@@ -28,6 +29,11 @@ func (u *UI) usage(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
+	history, err := u.api.History(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	v := usageView{Usage: use, Chart: newDiskChart(history, time.Now()), Counted: counted(use.At)}
 	disks := &Table{ID: "disks", Caption: "Disks", Columns: []string{"Node", "Used", "Free", "Growth per day", "Full on"}, Empty: "None of the nodes responded."}
 	for _, d := range use.Disks {
 		row := []Cell{text(d.Node), bytesCell(d.Used), bytesCell(d.Avail), text("not known yet"), {}}
@@ -46,7 +52,7 @@ func (u *UI) usage(r request) (*Page, error) {
 		return []Cell{productCell(p), text(p.Branch).withLink(packagesWith(url.Values{"product": {p.Product}, "branch": {p.Branch}}))}
 	})
 	months := usageTable("months", "By month pushed", use.Months, []string{"Month"}, monthCells)
-	return &Page{Title: "Storage", Template: "usage", Content: usageView{use, counted(use.At)}, Tables: []*Table{productTable(use.Products), branches, months, disks}}, nil
+	return &Page{Title: "Storage", Template: "usage", Content: v, Tables: []*Table{productTable(use.Products), branches, months, disks}}, nil
 }
 
 func productTable(parts []api.UsagePart) *Table {

@@ -22,3 +22,8 @@ func Statistics(node PackageCounter) symhttp.Group {
 		symhttp.Get("/api/v1/usage", reader, symhttp.Show(node.Usage), "show what uses disk space, and when the disks will be full"),
 	)
 }
+
+// History returns the route for the daily downloads and disk usage of all nodes.
+func History(collect func(context.Context) (api.History, error)) symhttp.Group {
+	return group(symhttp.Get("/api/v1/history", reader, symhttp.Show(collect), "show each node's downloads, misses and disk usage by day"))
+}

@@ -89,6 +89,7 @@ type Handler struct {
 	waiting  atomic.Int32 // requests that have waited for an upstream longer than firstHold
 
 	counts    lookupCounts
+	totals    totals
 	sentBytes prometheus.Counter
 }
 

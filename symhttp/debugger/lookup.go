@@ -45,7 +45,9 @@ func (d *Handler) lookup(rc *fasthttp.RequestCtx, path string, start time.Time) 
 
 // answer serves the file that a path leads to.
 func (d *Handler) answer(rc *fasthttp.RequestCtx, r *resolution, start time.Time) {
-	d.answered(rc, r.route, d.serveFile(rc, r, start), start)
+	result := d.serveFile(rc, r, start)
+	d.totals.add(rc, &r.lookup, result)
+	d.answered(rc, r.route, result, start)
 }
 
 func (d *Handler) answered(rc *fasthttp.RequestCtx, route lookupRoute, result lookupResult, start time.Time) {

@@ -1,0 +1,38 @@
+package api
+
+import "context"
+
+// HistoryDays is the number of days in a History, including today. Days begin at midnight UTC.
+const HistoryDays = 28
+
+// A History contains the daily downloads, misses and disk usage of each node.
+type History struct {
+	Nodes    []NodeHistory `json:"nodes"`              // sorted by name
+	Silent   []string      `json:"silent,omitempty"`   // nodes that did not respond
+	Outdated []string      `json:"outdated,omitempty"` // nodes whose version does not report a history
+}
+
+// A NodeHistory is one node's part of a History. Both lists start with the oldest day, and omit days without data.
+type NodeHistory struct {
+	Node      string         `json:"node"`
+	Downloads []DayDownloads `json:"downloads"`
+	Disk      []DayDiskUsage `json:"disk"`
+}
+
+// DayDownloads counts debugger requests for binaries and debug symbols on one day.
+type DayDownloads struct {
+	Day       string `json:"day"` // such as 2026-12-31
+	Downloads int    `json:"downloads"`
+	Misses    int    `json:"misses"`
+}
+
+// DayDiskUsage is the used space on a node's file system at the start of a day. For today, it is the current value.
+type DayDiskUsage struct {
+	Day  string `json:"day"`
+	Used int64  `json:"used_bytes"`
+}
+
+// History collects the history of all nodes.
+func (c *Client) History(ctx context.Context) (History, error) {
+	return get[History](ctx, c, "/api/v1/history")
+}

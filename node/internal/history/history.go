@@ -1,0 +1,114 @@
+// Package history provides the data for the download and disk usage charts. Each node keeps its own daily counts in its data
+// directory (see FORMAT.md), and collects those of the other nodes on request. Nothing goes through Raft.
+package history
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/members"
+)
+
+const (
+	saveInterval = time.Minute
+	peerTimeout  = 2 * time.Second
+)
+
+// A Config contains the parts of the node that a Service needs.
+type Config struct {
+	Node      string // name of this node
+	DataDir   string
+	Totals    func() (downloads, misses int) // since the node started
+	DiskUsage func(now time.Time) []api.DayDiskUsage
+	Members   *members.Directory
+	Peers     *peerapi.Client
+	Logger    *slog.Logger
+}
+
+// A Service records the history of this node. It is safe for concurrent use.
+type Service struct {
+	cfg    Config
+	counts dailyCounts
+	saved  []api.DayDownloads // contents of the file; only used by Run
+}
+
+// New returns a Service that continues from the saved counts.
+func New(cfg Config) *Service {
+	days, err := readCounts(cfg.DataDir)
+	if err != nil {
+		cfg.Logger.Warn("cannot read the download counts, starting from zero", "err", err)
+	}
+	return &Service{cfg: cfg, counts: dailyCounts{totals: cfg.Totals, days: days}, saved: slices.Clone(days)}
+}
+
+// Run saves the counts regularly, and once more when ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	warned := false
+	for running := true; running; {
+		running = sleep.For(ctx, saveInterval)
+		err := s.save()
+		if err != nil && !warned {
+			s.cfg.Logger.Warn("cannot save the download counts", "err", err)
+		}
+		warned = err != nil
+	}
+	return nil
+}
+
+func (s *Service) save() error {
+	days := s.counts.update(time.Now())
+	if slices.Equal(days, s.saved) {
+		return nil
+	}
+	if err := writeCounts(s.cfg.DataDir, days); err != nil {
+		return err
+	}
+	s.saved = days
+	return nil
+}
+
+// Local returns the history of this node.
+func (s *Service) Local(context.Context) (api.NodeHistory, error) {
+	now := time.Now()
+	return api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}, nil
+}
+
+// Collect returns the history of all nodes, and lists the nodes that could not provide theirs.
+func (s *Service) Collect(ctx context.Context) (api.History, error) {
+	local, err := s.Local(ctx)
+	if err != nil {
+		return api.History{}, err
+	}
+	all := api.History{Nodes: []api.NodeHistory{local}}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	for response := range members.Ask(ctx, s.cfg.Members.Others(), s.askPeer) {
+		switch {
+		case errors.Is(response.Err, catalog.ErrNotFound):
+			all.Outdated = append(all.Outdated, response.Member.Name)
+		case response.Err != nil:
+			all.Silent = append(all.Silent, response.Member.Name)
+		default:
+			all.Nodes = append(all.Nodes, response.Value)
+		}
+	}
+	slices.SortFunc(all.Nodes, func(a, b api.NodeHistory) int { return strings.Compare(a.Node, b.Node) })
+	slices.Sort(all.Outdated)
+	slices.Sort(all.Silent)
+	return all, nil
+}
+
+func (s *Service) askPeer(ctx context.Context, m catalog.Member) (api.NodeHistory, error) {
+	if !s.cfg.Members.Alive(m.ID) {
+		return api.NodeHistory{}, catalog.ErrUnavailable
+	}
+	return s.cfg.Peers.History(ctx, s.cfg.Members.AddrOf(m))
+}

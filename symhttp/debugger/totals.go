@@ -1,0 +1,53 @@
+package debugger
+
+import (
+	"bytes"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/symid"
+	"symkeep/symhttp"
+)
+
+// totals counts the binaries and symbol files that debuggers did and did not receive. Unlike the request metrics, it leaves out
+// the probes that debuggers send along the way, so that the two numbers can be compared.
+type totals struct{ downloads, misses atomic.Int64 }
+
+// Totals returns the number of downloads and misses since the handler was created.
+func (d *Handler) Totals() (downloads, misses int) {
+	return int(d.totals.downloads.Load()), int(d.totals.misses.Load())
+}
+
+// isSymbolFile reports whether a request is for a whole binary or symbol file, as opposed to a section or a source file.
+func isSymbolFile(l *symid.Lookup) bool {
+	if len(l.Keys) == 0 || l.Section != "" {
+		return false
+	}
+	isSource := l.Source != "" || strings.HasPrefix(l.Keys[0].ID, "sha1-")
+	return !isSource
+}
+
+func (t *totals) add(rc *fasthttp.RequestCtx, l *symid.Lookup, result lookupResult) {
+	if !isSymbolFile(l) || !rc.IsGet() || symhttp.FromBrowser(rc) {
+		return
+	}
+	switch result {
+	case resultHit:
+		if rc.Response.StatusCode() == http.StatusOK { // not a redirect
+			t.downloads.Add(1)
+		}
+	case resultPartial:
+		if bytes.HasPrefix(rc.Request.Header.Peek("Range"), []byte("bytes=0-")) { // a download in several ranges counts once
+			t.downloads.Add(1)
+		}
+	case resultMiss:
+		// A debugger that requests a compressed variant also requests the plain file, and that request is counted.
+		isCompressed := l.Packed || strings.HasPrefix(l.Keys[0].ID, "msfz")
+		if !isCompressed {
+			t.misses.Add(1)
+		}
+	}
+}

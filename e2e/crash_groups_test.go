@@ -99,6 +99,10 @@ func TestCrashGroups(t *testing.T) {
 	if !slices.EqualFunc(shown, all.Groups, func(s string, g api.CrashGroup) bool { return s == g.Signature.Frames[0] }) {
 		t.Errorf("the page has the groups %q, the command %+v", shown, all.Groups)
 	}
+	exported := evaluate[[]string](tab, `Array.from(document.querySelectorAll(".export [download]"), (a) => atob(a.href.split(",")[1]))`)
+	has(exported[0], all.Groups[0].Signature.ID, "shop 2.2 (2)")
+	has(exported[1], all.Groups[0].Signature.ID, "monday.tar.gz/cut.core")
+	has(exported[2], `"crashes":6`)
 	evaluate[bool](tab, `document.querySelector(".group").open = document.querySelector(".members").open = true`)
 	tab.look("crash-groups", "", "return prices", axeCore(t))
 	evaluate[bool](tab, `{ const dataTransfer = new DataTransfer();

@@ -227,6 +227,7 @@ func (u *UI) showPosted(w http.ResponseWriter, r *http.Request, name string, fou
 		}
 		return u.findPage(r, func(v *findView, p *Page) error {
 			if v.Posted = err == nil; found.Groups != nil && v.Posted {
+				p.Embedded, err = crashExports(*found.Groups)
 				v.showGroups(*found.Groups, p)
 			} else if v.Posted {
 				v.show(found, l, choice, p)

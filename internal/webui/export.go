@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/sys/lazyre"
 )
 
 // maxExport bounds the rows of an exported table.
@@ -16,6 +17,16 @@ const maxExport = 10_000
 
 // exporting reports whether the request is for an export, which needs all rows and not only one page.
 func (r request) exporting() bool { return r.FormValue("export") != "" }
+
+// ExportableTables returns the tables that the Export menu lists.
+func (p *Page) ExportableTables() (tables []*Table) {
+	for _, t := range p.Tables {
+		if len(t.Rows) > 0 || t.HasExportRows {
+			tables = append(tables, t)
+		}
+	}
+	return tables
+}
 
 // export writes one table of the page as a file.
 func (p *Page) export(w http.ResponseWriter, id, format string) error {
@@ -60,10 +71,16 @@ func (t *Table) writeCSV() ([]byte, error) {
 	return b.Bytes(), w.Error()
 }
 
+// formulaStart also matches inside a value, because Excel splits CSV files at semicolons in many locales.
+var formulaStart = lazyre.New(`(^|[;\t\r\n])([ "]*[=+@-])`)
+
 // plainCell returns a text that spreadsheets do not run as a formula.
 func plainCell(c Cell) string {
-	s := c.export()
-	if !c.Number && s != "" && strings.ContainsRune("=+-@\t\r\n|%", rune(s[0])) {
+	if c.Number {
+		return c.export()
+	}
+	s := formulaStart().ReplaceAllString(c.export(), "$1'$2")
+	if s != "" && strings.ContainsRune("\t\r\n|%", rune(s[0])) {
 		return "'" + s
 	}
 	return s

@@ -25,7 +25,8 @@ type Page struct {
 	Script   string  // file in the directory static that only this page needs; may be empty
 	Notice   *notice // if it is nil, render shows the notice of the last action
 	Tables   []*Table
-	Content  any // .Content in the template
+	Embedded []embeddedExport // offered in the Export menu, along with the tables
+	Content  any              // .Content in the template
 }
 
 // A view has the data for the layout.

@@ -83,6 +83,8 @@ func (u *UI) packagePage(r request) (*Page, error) {
 			return nil, err
 		}
 	}
+	files.HasExportRows = len(v.Lines) > 0
+	findings.HasExportRows = st.Errors+st.Warnings+st.Infos > 0
 	return &Page{Title: strings.TrimSpace(st.Product + " " + st.Version), Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
 }
 

@@ -24,7 +24,8 @@ type Table struct {
 	Minor    []string // columns that phones do not show
 	Untitled bool     // the heading of the page says enough, so only screen readers get the caption
 
-	CSV, JSON string // addresses of the exports; render sets them
+	HasExportRows bool   // the page shows the data in another form, so Rows is only filled for an export
+	CSV, JSON     string // addresses of the exports; render sets them
 }
 
 // A Cell is one value of a Table.

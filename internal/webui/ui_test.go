@@ -37,7 +37,7 @@ func TestCSVHasNoFormulas(t *testing.T) {
 	}
 	for i, s := range hostile {
 		got := rows[i+1][0]
-		if strings.TrimPrefix(got, "'") != s {
+		if strings.ReplaceAll(got, "'", "") != s {
 			t.Errorf("row %d = %q, want %q", i, got, s)
 		}
 		if got != "" && strings.ContainsRune("=+-@\t", rune(got[0])) {

@@ -43,6 +43,11 @@ document.addEventListener("click", async (event) => {
   setTimeout(() => { button.textContent = label; }, 1500);
 });
 
+// The Export menu closes after a click anywhere else, or when Escape is pressed.
+const closeExportMenu = () => document.querySelector(".export[open]")?.removeAttribute("open");
+document.addEventListener("click", (event) => { if (!event.target.closest(".export")) closeExportMenu(); });
+document.addEventListener("keydown", (event) => { if (event.key === "Escape") closeExportMenu(); });
+
 // On narrow screens, the manual's navigation is above the text, so it starts collapsed.
 for (const details of document.querySelectorAll("[data-collapse-below]")) {
   details.open = matchMedia(`(width > ${details.dataset.collapseBelow})`).matches;

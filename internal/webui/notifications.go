@@ -117,21 +117,6 @@ func (u *UI) testNotifications(r request) (outcome, error) {
 	return o, nil
 }
 
-// addNotifyRule adds a rule for mail. It replaces no rule, because the form lacks most fields that a rule may have.
-func (u *UI) addNotifyRule(r request) (outcome, error) {
-	rule := catalog.NotifyRule{Name: r.param("name"), Product: r.param("product"), Branch: r.param("branch"), To: r.list("to")}
-	o := outcome{Next: notificationsPath, notice: notice{Text: "Added the rule " + rule.Name + "."}}
-	stored, err := u.api.NotifyRules(r.Context())
-	if err != nil {
-		return o, err
-	}
-	if slices.ContainsFunc(stored.Rules, func(other catalog.NotifyRule) bool { return other.Name == rule.Name }) {
-		return o, badInput("A rule named %.80q already exists. Choose another name, or remove that rule first.", rule.Name)
-	}
-	_, err = u.api.SetNotifyRule(r.Context(), rule)
-	return o, err
-}
-
 func (u *UI) removeNotifyRule(r request) (outcome, error) {
 	name := r.FormValue("name")
 	_, err := u.api.RemoveNotifyRule(r.Context(), api.RemoveNotifyRuleRequest{Name: name})

@@ -1,0 +1,90 @@
+package webui
+
+import (
+	"slices"
+
+	"symkeep/internal/catalog"
+)
+
+// A notifyRuleForm adds either an email rule or a webhook.
+type notifyRuleForm struct {
+	Page    view
+	Action  string // last element of the form's URL
+	Webhook bool
+}
+
+// Forms returns the forms that add rules.
+func (notificationsView) Forms(page view) []notifyRuleForm {
+	return []notifyRuleForm{{Page: page, Action: "add"}, {Page: page, Action: "webhook", Webhook: true}}
+}
+
+// Formats returns the choices for the body of a webhook.
+func (notifyRuleForm) Formats() []tag {
+	return []tag{
+		{string(catalog.FormatFull), "Full JSON (Slack, Mattermost, your own service)"},
+		{string(catalog.FormatText), "Text only (Google Chat, Discord)"},
+		{string(catalog.FormatTeams), "Microsoft Teams"},
+	}
+}
+
+type eventChoice struct {
+	Outcome catalog.Outcome
+	Label   string
+	Checked bool
+}
+
+// Events returns the checkboxes. They show the defaults, or the visitor's selection if the form was rejected.
+func (f notifyRuleForm) Events() []eventChoice {
+	events := []eventChoice{
+		{catalog.OutcomeFailed, "a package fails validation", true},
+		{catalog.OutcomeFixed, "a later push fixes a failure", true},
+		{catalog.OutcomeStuck, "validation gets stuck", true},
+		{catalog.OutcomeGood, "any package passes validation", false},
+		{catalog.OutcomeAlarm, "an alarm is raised or cleared", false},
+	}
+	if f.Page.Refused(f.Action) {
+		for i, e := range events {
+			events[i].Checked = slices.Contains(f.Page.Notice.posted.Form["on"], string(e.Outcome))
+		}
+	}
+	return events
+}
+
+func (u *UI) addEmailRule(r request) (outcome, error) {
+	return u.addNotifyRule(r, catalog.NotifyRule{To: r.list("to")})
+}
+
+func (u *UI) addWebhook(r request) (outcome, error) {
+	if r.param("url") == "" {
+		return outcome{Next: notificationsPath}, badInput("Enter the webhook URL.")
+	}
+	return u.addNotifyRule(r, catalog.NotifyRule{
+		To:     []string{catalog.TargetWebhook + r.param("url")},
+		Format: catalog.WebhookFormat(r.param("format")),
+		Secret: r.param("secret"),
+	})
+}
+
+// addNotifyRule completes a rule with the fields that both forms share, and saves it. It never replaces an existing rule, which
+// might use settings that the forms do not show.
+func (u *UI) addNotifyRule(r request, rule catalog.NotifyRule) (outcome, error) {
+	rule.Name = r.param("name")
+	rule.Product = r.param("product")
+	rule.Branch = r.param("branch")
+	for _, event := range r.Form["on"] {
+		rule.On = append(rule.On, catalog.Outcome(event))
+	}
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Added the rule " + rule.Name + "."}}
+	if len(rule.On) == 0 && r.Form.Has("events") { // a form from an older node has no checkboxes, and uses the default events
+		return o, badInput("Select at least one event to be notified about.")
+	}
+	stored, err := u.api.NotifyRules(r.Context())
+	if err != nil {
+		return o, err
+	}
+	if slices.ContainsFunc(stored.Rules, func(other catalog.NotifyRule) bool { return other.Name == rule.Name }) {
+		return o, badInput("A rule named %.80q already exists. Choose another name, or remove that rule first.", rule.Name)
+	}
+	_, err = u.api.SetNotifyRule(r.Context(), rule)
+	return o, err
+}

@@ -41,19 +41,22 @@ func testPrintedSettings(t *testing.T, w *network, dir string) {
 	d.do("the browser's own connections do not count", chromedp.Reload(), chromedp.WaitVisible(`//p[contains(., "Waiting for a request")]`))
 	d.sh("DEBUGINFOD_URLS="+d.site+" "+listMain+" || true", "Download failed")
 	d.do("the test names the certificate", chromedp.WaitVisible(`//*[@id="test"]//strong[contains(., "rejected the certificate")]`))
-	d.look("connect-refused", evaluate[string](d.tab, "location.href"), "http://"+w.addr(3), axeCore(t))
+	d.look("connect-refused", evaluate[string](d.tab, "location.href"), "rejected the certificate", axeCore(t))
+	if got := d.setting("#gdb-0"); !strings.Contains(got, "http://"+w.addr(3)) {
+		t.Errorf("the setting for gdb does not include the third node: %s", got)
+	}
 	d.debug("", "")
 	d.do("the test sees the debuggers", chromedp.WaitVisible("#test .message.good"))
 	d.sh("mkdir job; cp -r ca.crt build job; cd job; export SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=$(cat ../admin.token) CI_PIPELINE_IID=1\n"+
-		d.text("#program-0")+"\n./"+strings.TrimPrefix(d.text("#gitlab-0"), "- "), "verdict: good")
+		d.setting("#program-0")+"\n./"+strings.TrimPrefix(d.setting("#gitlab-0"), "- "), "verdict: good")
 	d.openCrash()
 	d.debug("", "")
 	d.followIndex(t, "open", "http://"+node, "")
 
 	token := d.sh("./symkeep token create --debugger desk; ./symkeep cluster access --debuggers token >&2", "skd_")
 	eventually(t, "the first node needs a token", func() error {
-		if d.do("open Connect", chromedp.Navigate(d.site+"/ui/connect")); !strings.Contains(d.text("#gdb-0"), "https://_:") {
-			return errors.New(d.text("#gdb-0"))
+		if d.do("open Connect", chromedp.Navigate(d.site+"/ui/connect")); !strings.Contains(d.setting("#gdb-0"), "https://_:") {
+			return errors.New(d.setting("#gdb-0"))
 		}
 		return nil
 	})
@@ -73,6 +76,11 @@ const listMain = "gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main
 const privateTrust = `for d in /etc/ssl/certs /etc/ca-certificates /usr/local/share/ca-certificates; do mount -t tmpfs none $d; done
 mount --bind /dev/null /etc/ca-certificates.conf; sudo() { "$@"; }
 `
+
+// setting returns the text that a Copy button copies, even if it is on another tab.
+func (d desk) setting(selector string) string {
+	return evaluate[string](d.tab, `document.querySelector("`+selector+`").textContent`)
+}
 
 func (d desk) logIn() {
 	chromedp.Do(d.step(), chromedp.Navigate(d.site+"/ui/")) // fails with the warning about the certificate
@@ -95,7 +103,7 @@ func (d desk) openCrash() {
 // debug runs gdb and lldb with the settings of the open page, after the commands in prepare.
 func (d desk) debug(prepare, token string) {
 	d.Helper()
-	copied := func(id chromedp.CSS) string { return strings.ReplaceAll(d.text(id), "skd_TOKEN", token) + "\n" }
+	copied := func(id string) string { return strings.ReplaceAll(d.setting(id), "skd_TOKEN", token) + "\n" }
 	d.sh(prepare+"\n"+copied("#gdb-0")+listMain, "return 4711;")
 	write(d, filepath.Join(d.dir, "commands"), copied("#lldb-0")+copied("#lldb-source-0")+"target create hello --core core\nframe select 0\nfetch-source\n")
 	d.sh(prepare+"\nlldb-19 --no-lldbinit -b -s commands", "return 4711;")

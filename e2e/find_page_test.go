@@ -61,7 +61,8 @@ func TestFindPage(t *testing.T) {
 // testConnection starts a test in the browser, and asks another node for a symbol.
 func (e *explaining) testConnection(t *testing.T, tab tab) {
 	t.Helper()
-	tab.do("start a test", chromedp.EmulateViewport(1200, 560), chromedp.Navigate(e.nodes[0].url()+"/ui/connect"), chromedp.Click(`//a[.="Test now"]`), chromedp.WaitVisible("#test[data-live]"))
+	tab.do("start a test", chromedp.EmulateViewport(1200, 560), chromedp.Navigate(e.nodes[0].url()+"/ui/connect"), chromedp.Click(`//a[.="Test your settings"]`),
+		chromedp.Click(`//a[.="Test now"]`), chromedp.WaitVisible("#test[data-live]"))
 	req, err := http.NewRequest("GET", e.nodes[1].url()+"/none.pdb/3249D99D0C4049318610F4E4FB0B69361/none.pdb", nil)
 	if err != nil {
 		t.Fatal(err)

@@ -62,7 +62,8 @@ func TestPages(t *testing.T) {
 			{"audit", "/ui/audit", "pushed a package"},
 			{"releases", "/ui/releases", hostileName},
 			{"product", "/ui/releases?product=hello", "complete"},
-			{"manual", "/ui/manual/", "Guides"},
+			{"manual", "/ui/manual/", "Reference"},
+			{"manual-search", "/ui/manual/?q=webhook", "Results for"},
 			{"guide", "/ui/manual/agent.md", "symkeep push"},
 			{"error", "/ui/none", "There is no page"},
 		}...)
@@ -75,6 +76,7 @@ func TestPages(t *testing.T) {
 		tab.look("version", evaluate[string](tab, "location.href"), "Incomplete", axe)
 		t.Run("setup", func(t *testing.T) { testSetup(t, tab, a, b) })
 	}
+	t.Run("layout", func(t *testing.T) { testLayout(t, tab, a, good) })
 	t.Run("keyboard", func(t *testing.T) { testKeyboard(t, tab, a) })
 	t.Run("undo", func(t *testing.T) { testUndo(t, tab, a, good) })
 	t.Run("rules", func(t *testing.T) { testRules(t, tab, a) })
@@ -177,6 +179,23 @@ func axeCore(t testing.TB) string {
 		t.Fatal(err)
 	}
 	return string(script)
+}
+
+// testLayout checks what a desktop screen shows without scrolling or wrapping.
+func testLayout(t *testing.T, tab tab, n *node, id string) {
+	tab.TB = t
+	for path, condition := range map[string]string{
+		"/ui/":                              `$("#charts").getBoundingClientRect().bottom < innerHeight`,
+		"/ui/packages":                      `$("tbody").offsetHeight < 45 * $("tbody").rows.length`,
+		"/ui/packages/" + id:                `$("h1").innerText.includes("Linux") && document.title.includes("Linux")`,
+		"/ui/packages/delete?product=hello": `$("tbody").innerText.includes("Linux")`,
+		"/ui/connect#gitlab":                `$("#gitlab").checkVisibility() && !$("#windbg").checkVisibility()`,
+	} {
+		tab.do(path, chromedp.EmulateViewport(1360, 800), chromedp.Navigate(n.url()+path), chromedp.WaitVisible("main h1"))
+		if !evaluate[bool](tab, `var $ = (selector) => document.querySelector(selector); `+condition) {
+			t.Errorf("%s: want %s", path, condition)
+		}
+	}
 }
 
 // testKeyboard filters packages without a mouse.

@@ -44,7 +44,7 @@ func (u *UI) connect(r request) (*Page, error) {
 		return nil, err
 	}
 	v.Get = s.download(programs.Programs)
-	p := &Page{Title: "Connect", Template: "connect"}
+	p := &Page{Title: "Connect", Template: "connect", Script: "connect.js"}
 	if started := r.param("test"); started != "" {
 		var t *Table
 		if v.Test, t, err = u.test(r.Context(), started); err != nil {

@@ -39,6 +39,8 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
+	u.addPlatforms(r, plan.Listed)
+	u.addPlatforms(r, plan.Kept)
 	ids := make([]string, len(plan.Packages))
 	for i, id := range plan.Packages {
 		ids[i] = string(id)
@@ -52,6 +54,15 @@ func (u *UI) planDelete(r request) (*Page, error) {
 		PackagesPlan: plan, Warnings: render.Losses(plan), IDs: strings.Join(ids, " "),
 		Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: listOf(r),
 	}}, nil
+}
+
+// addPlatforms fills in the platforms of the few packages that a plan lists. If a lookup fails, that cell stays empty.
+func (u *UI) addPlatforms(r request, packages []catalog.Package) {
+	for i, p := range packages {
+		if st, err := u.api.PackageWithPlatforms(r.Context(), p.ID); err == nil {
+			packages[i].Platforms = st.Platforms
+		}
+	}
 }
 
 // plannedTable lists the first packages of a plan.

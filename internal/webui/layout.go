@@ -94,7 +94,7 @@ func prose(text string) template.HTML {
 // parseTemplates returns one template per page, which includes the layout.
 func parseTemplates() map[string]*template.Template {
 	shared := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(templateFiles, "templates/layout.html", "templates/table.html", "templates/chart.html", "templates/guide.html",
-		"templates/stacks.html", "templates/manual_results.html"))
+		"templates/stacks.html", "templates/file_pickers.html", "templates/manual_results.html"))
 	files, err := templateFiles.ReadDir("templates")
 	if err != nil {
 		panic(err) // the directory is part of the binary

@@ -64,7 +64,7 @@ func packagePath(id catalog.PackageID) string { return packagesPath + "/" + url.
 
 func (u *UI) packagePage(r request) (*Page, error) {
 	id := catalog.PackageID(r.PathValue("id"))
-	st, err := u.api.Package(r.Context(), id, 0)
+	st, err := u.api.PackageWithPlatforms(r.Context(), id)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,11 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	}
 	files.HasExportRows = len(v.Lines) > 0
 	findings.HasExportRows = st.Errors+st.Warnings+st.Infos > 0
-	return &Page{Title: strings.TrimSpace(st.Product + " " + st.Version), Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
+	title := strings.TrimSpace(st.Product + " " + st.Version)
+	if len(st.Platforms) > 0 {
+		title += " (" + strings.Join(st.Platforms, ", ") + ")"
+	}
+	return &Page{Title: title, Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
 }
 
 // A findingGroup has the findings with one code.

@@ -15,14 +15,16 @@ import (
 
 // A Table is a list with a permalink and exports.
 type Table struct {
-	ID       string // identifies the table in addresses; lower-case letters
-	Caption  string
-	Columns  []string
-	Rows     [][]Cell
-	Next     string   // address of the next part; empty at the end
-	Empty    string   // shown if there are no rows
-	Minor    []string // columns that phones do not show
-	Untitled bool     // the heading of the page says enough, so only screen readers get the caption
+	ID         string // identifies the table in addresses; lower-case letters
+	Caption    string
+	Columns    []string
+	Rows       [][]Cell
+	Next       string   // address of the next part; empty at the end
+	Empty      string   // shown if there are no rows
+	Minor      []string // columns that phones do not show
+	ExportOnly []string // columns that the page does not show
+	SingleLine bool     // on wide screens, long values are truncated instead of wrapped
+	Untitled   bool     // the heading of the page says enough, so only screen readers get the caption
 
 	HasExportRows bool   // the page shows the data in another form, so Rows is only filled for an export
 	CSV, JSON     string // addresses of the exports; render sets them
@@ -134,6 +136,9 @@ var displayTitles = map[string]string{
 // Shown returns the columns that have a value in at least one row.
 func (t *Table) Shown() (shown []column) {
 	for i, title := range t.Columns {
+		if slices.Contains(t.ExportOnly, title) {
+			continue
+		}
 		if row := slices.IndexFunc(t.Rows, func(row []Cell) bool { return !row[i].Empty() }); row >= 0 {
 			shown = append(shown, column{i, cmp.Or(displayTitles[title], title), t.Rows[row][i].Number, slices.Contains(t.Minor, title)})
 		}

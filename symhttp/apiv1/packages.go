@@ -36,7 +36,7 @@ func Packages(node PackageTable) symhttp.Group {
 	h := packages{node}
 	return group(
 		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, newest first").Filtered(),
-		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.packageStatus, waitParam), "show the state, verdict and findings of a package").Filtered(),
+		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
@@ -54,6 +54,26 @@ type packages struct{ node PackageTable }
 const maxWait = 60 * time.Second
 
 var waitParam = openapi.InQuery[string]("wait", "how long to wait for the verdict, such as 30s")
+
+var platformsParam = openapi.InQuery[bool]("platforms", "include the platforms of the package")
+
+// A platformFinder is a PackageTable that can also determine the platforms of a single package.
+type platformFinder interface {
+	PackagePlatforms(p catalog.Package) ([]string, error)
+}
+
+// showPackage only includes the platforms on request, because finding them requires reading the package's file list.
+func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {
+	st, err := h.packageStatus(ctx, rq, id)
+	if err != nil {
+		return st, err
+	}
+	finder, ok := h.node.(platformFinder)
+	if ok && rq.QueryArgs().GetBool(platformsParam.Name) {
+		st.Platforms, err = finder.PackagePlatforms(st.Package)
+	}
+	return st, err
+}
 
 // packageStatus stops waiting for the verdict when the server begins to stop.
 func (h packages) packageStatus(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {

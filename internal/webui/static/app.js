@@ -74,6 +74,14 @@ search?.addEventListener("input", async () => {
   }));
 });
 
+// Highlight the drop zone while files are dragged over the page.
+for (const type of ["dragover", "dragleave", "drop"]) {
+  addEventListener(type, (event) => {
+    const active = type === "dragover" && event.dataTransfer.types.includes("Files");
+    document.querySelector(".drop-zone")?.classList.toggle("active", active);
+  });
+}
+
 // droppedFiles returns the files of a drop with their paths, for the scripts of the pages Upload and Crashes.
 async function droppedFiles(event) {
   const entries = Array.from(event.dataTransfer.items, (item) => item.webkitGetAsEntry()).filter(Boolean);

@@ -68,6 +68,15 @@ function send(form, files) {
   sending.scrollIntoView({block: "nearest"});
 }
 
+// A new selection replaces the previous one, whichever of the two pickers it came from.
+addEventListener("change", ({target}) => {
+  if (target.type !== "file") return;
+  for (const input of target.form.querySelectorAll("[type=file]")) {
+    if (input !== target) input.value = "";
+  }
+  const {files} = target;
+  document.getElementById("chosen").textContent = files.length === 1 ? files[0].name : `${files.length} files selected`;
+});
 addEventListener("submit", (event) => {
   if (event.target.id !== "crashes") return;
   event.preventDefault();

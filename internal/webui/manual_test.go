@@ -13,7 +13,7 @@ import (
 
 func TestManualBeforeLogin(t *testing.T) {
 	f := beforeLogin(api.AccessToken)
-	wantPage(t, f.visit("GET", manualPath+"web.md"), 200, "<title>Web interface", "On this page", `href="#search"`, `<h2 id="search">`, "<table>", `data-title="you get"`)
+	wantPage(t, f.visit("GET", manualPath+"web.md"), 200, "<title>Web interface", "On this page", `href="#search"`, `<h2 id="search">`, "<table>", `data-title="Result"`)
 	wantPage(t, f.visit("GET", manualPath+"pictures/stack.png"), 200, "PNG")
 	wantPage(t, f.visit("GET", manualPath), 200, "<title>Manual", `href="start.md"`, `!href="../`)
 	wantPage(t, f.visit("GET", manualPath+"?q=GEN-HTML"), 200, "Results for", "findings.md#gen-html")

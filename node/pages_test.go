@@ -87,7 +87,7 @@ func TestOperatorPages(t *testing.T) {
 		}
 		admin, developer := newVisitor(t, n), newVisitor(t, n)
 		developer.want("/ui/connect", nil, "WinDbg", "GitLab CI")
-		developer.want("/ui/login", url.Values{"token": {"wrong"}}, "The token is misspelt or incomplete. ")
+		developer.want("/ui/login", url.Values{"token": {"wrong"}}, "The token is mistyped or incomplete. ")
 		admin.want("/ui/login", url.Values{"token": {token.Secret}}, "Push your first package")
 
 		admin.want("/ui/tokens", url.Values{"label": {"dev"}, "role": {"reader"}, "days": {"-1"}}, "Enter a number", "Create token")

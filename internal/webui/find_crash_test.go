@@ -104,7 +104,7 @@ func TestDumpWithoutStacks(t *testing.T) {
 	f := crashAPI()
 	modules := api.FileReport{Modules: []api.ModuleReport{{Module: "app.exe", Problem: "it has no id"}}}
 	f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{NoStacks: "a.dmp: a dump of MIPS" + evil, Find: &modules}
-	wantPage(t, f.visit("GET", f.drop("a.dmp").Header().Get("Location")), 200, "Symbols for a.dmp", "a dump of MIPS", "app.exe has no symbols here.")
+	wantPage(t, f.visit("GET", f.drop("a.dmp").Header().Get("Location")), 200, "Symbols for a.dmp", "a dump of MIPS", "app.exe has no symbols on this server.")
 	f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{NoStacks: "a.ips: cut off"}
 	wantPage(t, f.drop("a.ips"), 400, `role="alert">a.ips: cut off.`)
 }

@@ -90,7 +90,7 @@ func TestModuleResult(t *testing.T) {
 		{Module: "libc.so.6", Vendor: true, Keys: []api.RoleAnswer{keyOf(api.KeyDebug, "l/1/l", api.AnswerNeverSeen)}},
 		{Module: "a", Complete: true, Keys: served}, {Module: "b", Keys: other}, {Module: "c", Keys: half}, {Module: "d", Problem: "it has no build id"},
 	}})
-	if r.Mark != "bad" || r.What != "3 of 4 modules have no symbols here: b, c, d." || len(tables) != 2 {
+	if r.Mark != "bad" || r.What != "3 of 4 modules have no symbols on this server: b, c, d." || len(tables) != 2 {
 		t.Fatalf("result = %+v with %d tables", r, len(tables))
 	}
 	var got []string

@@ -252,7 +252,7 @@ func TestDeletePackages(t *testing.T) {
 			t.Errorf("the plan lacks %q: %s", want, body)
 		}
 	}
-	if asked := strings.Join(f.asked, "\n"); asked != `POST /api/v1/packages/plan {"change":"delete","query":{"product":"app","larger_than":1048576,"limit":200}}` {
+	if asked := strings.Join(f.asked, "\n"); !strings.Contains(asked, `POST /api/v1/packages/plan {"change":"delete","query":{"product":"app","larger_than":1048576,"limit":200}}`) {
 		t.Errorf("the page asks %s", asked)
 	}
 	w := f.visit("POST", target+"&reason=old&packages="+string(pageID))

@@ -18,7 +18,7 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
-		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", gapsChecksum(gaps), "Accepted by nightly", "Withdraw", "!No PDB")
+		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", "Windows x64: No PDB", gapsChecksum(gaps), "Accepted by nightly", "Withdraw")
 	const form = "product=shop&version=2&gaps="
 	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps[:1])), 400, "the gaps have changed")
 	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps)), 200, "acceptances for shop")

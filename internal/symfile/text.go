@@ -125,7 +125,7 @@ func ReadLines(path string) ([]string, error) {
 func Secret(lines []string) (string, error) {
 	switch {
 	case len(lines) != 1:
-		return "", errors.New("the file must contain only the secret, on a single line")
+		return "", errors.New("the file is empty or has more than one line, expected only the secret")
 	case strings.Contains(lines[0], "\x00"):
 		return "", errors.New("not a text file: save it as UTF-8")
 	}

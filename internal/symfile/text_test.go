@@ -107,8 +107,8 @@ func TestReadSecret(t *testing.T) {
 		{"UTF-16, big endian, no BOM", "\x00p\x00w", "pw", ""},
 		{"Windows-1252", "p\xe4\n", "p\xe4", ""},
 		{"only a BOM", "\xef\xbb\xbf", "", "empty"},
-		{"two lines", "p\rw", "", "on a single line"},
-		{"binary", "pw\x00\x01", "", "not text"},
+		{"two lines", "p\rw", "", "more than one line"},
+		{"binary", "pw\x00\x01", "", "not a text file"},
 	} {
 		path := filepath.Join(t.TempDir(), "password")
 		if err := os.WriteFile(path, []byte(tt.file), 0o600); err != nil {

@@ -84,7 +84,7 @@ func TestSevenZip(t *testing.T) {
 	limits := container.DefaultLimits()
 	wantRefusal(t, "a.7z", sevenZipOf(t, tree, "-psecret"), limits, "is encrypted")
 	wantRefusal(t, "a.7z", sevenZipOf(t, tree, "-psecret -mhe=on"), limits, "is encrypted")
-	wantRefusal(t, "a.7z", sevenZipOf(t, tree, "-m0=deflate64"), limits, "pack it again")
+	wantRefusal(t, "a.7z", sevenZipOf(t, tree, "-m0=deflate64"), limits, "recreate the archive")
 	b := sevenZipOf(t, tree, "-mx0")
 	b[100]++
 	wantRefusal(t, "a.7z", b, limits, "checksum")
@@ -93,7 +93,7 @@ func TestSevenZip(t *testing.T) {
 	b[bytes.LastIndex(b, []byte("\x21\x21\x01"))+3] = 37 // -md=1536m, which 7z records only for as much input
 	binary.LittleEndian.PutUint32(b[28:], crc32.ChecksumIEEE(b[32+binary.LittleEndian.Uint64(b[12:]):]))
 	binary.LittleEndian.PutUint32(b[8:], crc32.ChecksumIEEE(b[12:32]))
-	wantRefusal(t, "a.7z", b, limits, "dictionary: found 1610612736")
+	wantRefusal(t, "a.7z", b, limits, "dictionary: found at least 1610612736")
 }
 
 func TestSquashfs(t *testing.T) {
@@ -132,12 +132,12 @@ func TestShippedFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := build(t)
 			for _, size := range []int{100, len(b) / 2, len(b) - 520} {
-				wantRefusal(t, name, b[:size], fuzzLimits, "cut short")
+				wantRefusal(t, name, b[:size], fuzzLimits, "truncated")
 			}
 			few, short := fuzzLimits, fuzzLimits
 			few.Members, short.Bytes = 2, 30_000
 			wantRefusal(t, name, b, few, "files in the archive")
-			wantRefusal(t, name, b, short, "unpacked bytes")
+			wantRefusal(t, name, b, short, "extracted bytes")
 			random := rand.New(rand.NewPCG(1, 2))
 			for range 300 {
 				changed, at := slices.Clone(b), random.IntN(len(b))

@@ -279,7 +279,7 @@ func (w *walker) attributes(u *unit, d *decl, off uint64) error {
 	case r.err != nil:
 		return r.err
 	case r.short || r.at() > u.end:
-		return w.badEntry(off, fmt.Sprintf("an entry with tag %#x that ends at %#x", d.tag, r.at()), fmt.Sprintf("it to fit in its unit, which ends at %#x", u.end))
+		return w.badEntry(off, fmt.Sprintf("an oversized entry with tag %#x (read up to %#x)", d.tag, r.at()), fmt.Sprintf("it to fit in its unit, which ends at %#x", u.end))
 	}
 	return wrong
 }

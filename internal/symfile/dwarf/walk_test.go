@@ -116,7 +116,7 @@ func TestTree(t *testing.T) {
 		{"zeros at the end", unit4(2, 3, 0, 0, 0, 0), "ok"},
 		{"nested", unit4(2, 2, 3, 0, 0), "ok"},
 		{"open", unit4(2, 3), "unjudged 1 unterminated child lists"},
-		{"closed early", unit4(2, 0, 3, 0), "damaged bytes behind the last entry"},
+		{"closed early", unit4(2, 0, 3, 0), "damaged extra bytes after the unit's last entry"},
 		{"code", unit4(2, 7, 0), "damaged abbreviation code 7"},
 		{"large code", unit4(2, 0xff, 0xff, 3, 0), "damaged abbreviation code 65535"},
 	} {
@@ -180,7 +180,7 @@ func TestForms(t *testing.T) {
 		}
 		value := tt.value[:len(tt.value)-1]
 		got, err = dwarf.Walk(f.with("info", unit4(append([]byte{1}, value...)...)), "")
-		expect(t, name+" cut", outcome(got, err), "damaged an end within its unit")
+		expect(t, name+" cut", outcome(got, err), "damaged it to fit in its unit")
 	}
 	constant := append([]byte{1, 0x11, 0, 0x3e, 0x21, 0x85, 1, 0, 0}, 0) // implicit_const 133
 	got, err := dwarf.Walk(file(unit4(1), constant), "")
@@ -197,20 +197,20 @@ func TestTargets(t *testing.T) {
 		size       int
 		want       string
 	}{
-		{"strp at the end", 3, 0x0e, four(4), "", 0, "damaged leads to 0x4 of .debug_str"},
-		{"line_strp", 3, 0x1f, four(2), "", 0, "damaged leads to 0x2 of .debug_line_str"},
+		{"strp at the end", 3, 0x0e, four(4), "", 0, "damaged points to 0x4 in .debug_str"},
+		{"line_strp", 3, 0x1f, four(2), "", 0, "damaged points to 0x2 in .debug_line_str"},
 		{"strx", 3, 0x25, []byte{1, 1}, "str_offsets", 8, "ok"},
 		{"strx outside", 3, 0x25, []byte{1, 2}, "str_offsets", 8, "damaged .debug_str_offsets"},
-		{"strx without", 3, 0x25, []byte{1, 2}, "", 0, "damaged leads into .debug_str_offsets"},
-		{"ref4", 0x49, 0x13, four(16), "", 0, "damaged to 0x10 of the unit"},
-		{"ref_addr", 0x49, 0x10, four(16), "", 0, "damaged leads to 0x10 of .debug_info"},
+		{"strx without", 3, 0x25, []byte{1, 2}, "", 0, "damaged points into .debug_str_offsets"},
+		{"ref4", 0x49, 0x13, four(16), "", 0, "damaged to unit offset 0x10"},
+		{"ref_addr", 0x49, 0x10, four(16), "", 0, "damaged points to 0x10 in .debug_info"},
 		{"ranges", 0x55, 0x17, four(8), "ranges", 8, "ok"},
-		{"ranges outside", 0x55, 0x17, four(9), "ranges", 8, "damaged leads to 0x9 of .debug_ranges"},
-		{"ranges without", 0x55, 0x17, four(9), "", 0, "unjudged leads into .debug_ranges"},
+		{"ranges outside", 0x55, 0x17, four(9), "ranges", 8, "damaged points to 0x9 in .debug_ranges"},
+		{"ranges without", 0x55, 0x17, four(9), "", 0, "unjudged points into .debug_ranges"},
 		{"location", 2, 0x17, four(9), "loc", 8, "damaged .debug_loc"},
 		{"macros", 0x2119, 0x17, four(9), "macro", 8, "damaged .debug_macro"},
 		{"none", 0x55, 0x17, []byte{1, 0xff, 0xff, 0xff, 0xff}, "ranges", 8, "ok"},
-		{"line outside", 0x10, 0x17, four(9), "line", 9, "damaged leads to 0x9 of .debug_line"},
+		{"line outside", 0x10, 0x17, four(9), "line", 9, "damaged points to 0x9 in .debug_line"},
 	} {
 		f := file(unit4(tt.entry...), append(declare(1, 0x11, 0, tt.attr, tt.form), 0))
 		if tt.section != "" {
@@ -220,7 +220,7 @@ func TestTargets(t *testing.T) {
 		expect(t, tt.name, outcome(got, err), tt.want)
 	}
 	got, err := dwarf.Walk(file(unit4(four(0)...), append(declare(1, 0x11, 0, 3, 0x0e), 0)).with("str", nil), "")
-	expect(t, "no strings", outcome(got, err), "damaged leads into .debug_str")
+	expect(t, "no strings", outcome(got, err), "damaged points into .debug_str")
 }
 
 // TestLargeUnit walks a unit far larger than any buffer, both ways of reading it,
@@ -285,7 +285,7 @@ func TestBigEndian(t *testing.T) {
 	f.order = binary.BigEndian
 	got, err := dwarf.Walk(f, "")
 	expect(t, "big-endian", outcome(got, err), "ok")
-	if !strings.Contains(outcome(dwarf.Walk(f.with("str", []byte{0, 0}), "")), "leads to 0x2") {
+	if !strings.Contains(outcome(dwarf.Walk(f.with("str", []byte{0, 0}), "")), "points to 0x2") {
 		t.Error("a big-endian offset was not compared")
 	}
 }

@@ -102,7 +102,7 @@ func TestDamage(t *testing.T) {
 		text string // of the message
 	}{
 		{"magic", func(b []byte) []byte { b[0] = 0; return b }, elf.ErrHeader, "magic"},
-		{"class", func(b []byte) []byte { b[4] = 7; return b }, elf.ErrHeader, "found 7, wanted 1 or 2"},
+		{"class", func(b []byte) []byte { b[4] = 7; return b }, elf.ErrHeader, "found 7, expected 1 or 2"},
 		{"data", func(b []byte) []byte { b[5] = 3; return b }, elf.ErrHeader, "data encoding"},
 		{"version", func(b []byte) []byte { b[6] = 0; return b }, elf.ErrHeader, "version"},
 		{"e_version", func(b []byte) []byte { b[20] = 2; return b }, elf.ErrHeader, "version"},

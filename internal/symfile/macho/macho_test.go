@@ -304,11 +304,11 @@ func TestSymbolTable(t *testing.T) {
 	}{
 		{"name", 1, 0x0f, 1, ""},
 		{"end of the names", 3, 0x0f, 1, ""},
-		{"name outside", 4, 0x0f, 1, "name of a symbol"},
-		{"no section", 1, 0x0f, 0, "section of a symbol"},
-		{"section outside", 1, 0x0e, 2, "section of a symbol"},
+		{"name outside", 4, 0x0f, 1, "symbol name"},
+		{"no section", 1, 0x0f, 0, "symbol's section number"},
+		{"section outside", 1, 0x0e, 2, "symbol's section number"},
 		{"import", 1, 0x01, 0, ""},
-		{"import from a section", 1, 0x01, 2, "section of a symbol"},
+		{"import from a section", 1, 0x01, 2, "symbol's section number"},
 		{"stab", 1, 0x64, 9, ""},
 	} {
 		b := append(slice(head, head+12), u32s(le, tt.name, uint32(tt.kind)|uint32(tt.section)<<8, 0)...)

@@ -66,7 +66,7 @@ func TestDepth(t *testing.T) {
 		{"type version", symfiletest.PDBTypes, func(b []byte) { put32(b, 12) }, pdb.ErrTypes, "version"},
 		{"type header", symfiletest.PDBTypes, func(b []byte) { put32(b[4:], 8) }, pdb.ErrTypes, "header size"},
 		{"type range", symfiletest.PDBTypes, func(b []byte) { put32(b[8:], 5) }, pdb.ErrTypes, "index range"},
-		{"type count", symfiletest.PDBTypes, func(b []byte) { put32(b[12:], 0x1009) }, pdb.ErrTypes, "found 10, wanted 9"},
+		{"type count", symfiletest.PDBTypes, func(b []byte) { put32(b[12:], 0x1009) }, pdb.ErrTypes, "found 10, expected 9"},
 		{"type bytes", symfiletest.PDBTypes, func(b []byte) { put32(b[16:], 500) }, pdb.ErrTypes, "record bytes"},
 		{"type hash stream", symfiletest.PDBTypes, func(b []byte) { put16(b[20:], 99) }, pdb.ErrTypes, "hash stream"},
 		{"type hash buffer", symfiletest.PDBTypes, func(b []byte) { put32(b[36:], 1<<20) }, pdb.ErrTypes, "hash buffer"},

@@ -24,16 +24,17 @@ var compactSeed = flag.Uint64("compact-seed", 1, "first seed of TestCompactLevel
 // FeatureCompact, and with a raise in the middle. Their rows, command results and query results must be equal.
 func TestCompactLevelGivesSameResults(t *testing.T) {
 	t.Parallel()
-	for i := range fulltest.Rounds(1, 8) {
+	for i := range fulltest.Rounds(1, 3) {
 		seed := *compactSeed + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			d := &differential{t: t, random: rand.New(rand.NewPCG(seed, 0)), reports: map[int][]catalog.FileReport{}}
 			d.worlds = [3]*world{newCluster(t), newCluster(t), newCluster(t)}
 			const old, compact = raftfsm.FeatureReleases, raftfsm.FeatureCompact
 			d.raise(old, compact, old)
-			for step := 1; step <= 120; step++ {
+			steps := fulltest.Rounds(60, 120)
+			for step := 1; step <= steps; step++ {
 				d.step()
-				if step == 55 { // this package is half validated during the raise
+				if step == steps/2-5 { // this package is half validated during the raise
 					n := d.upload()
 					d.validate(n, func() { d.raise(old, compact, compact) })
 				}

@@ -159,7 +159,7 @@ func (n *Needs) eachKey(ctx context.Context, views Views, visit func(*bolt.Tx, s
 	var offers []offer
 	return views.eachStep(ctx, schema.BucketCandidates, func(c *table.Cursor, k, v []byte) ([]byte, []byte) {
 		if schema.OfSource(k) {
-			return c.Next()
+			return c.Seek([]byte{k[0], k[1], k[2] + 1}) // skips all source keys of this length
 		}
 		prefix := k[:len(k)-schema.CandidateTail]
 		for offers = offers[:0]; bytes.HasPrefix(k, prefix); k, v = c.Next() {

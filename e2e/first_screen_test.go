@@ -59,7 +59,7 @@ func TestFirstScreen(t *testing.T) {
 	if got := tab.text("h1") + "\n" + tab.text(".where") + "\n"; got != headline {
 		t.Errorf("the page begins with %q", got)
 	}
-	tab.look("uncaught", "", "foreign calls", axeCore(t))
+	tab.look("uncaught", "", "library calls", axeCore(t))
 	tab.do("fit the README", prefer("light"), chromedp.EmulateViewport(820, 552))
 	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("stack.png")

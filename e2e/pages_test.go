@@ -224,7 +224,7 @@ func testKeyboard(t *testing.T, tab tab, n *node) {
 // testSetup does the open steps of the setup that Overview names. The backup goes through another node.
 func testSetup(t *testing.T, tab tab, n, other *node) {
 	tab.TB = t
-	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"][not(@data-live)]//p[contains(., "No backup is known")]`),
+	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"][not(@data-live)]//p[contains(., "No backup has been recorded")]`),
 		chromedp.Click(`//a[.="Set a recipient"]`), chromedp.SendKeys(`[action$="/mail"] [name=to]`, "ops@example.org"),
 		chromedp.SendKeys(`[action$="/mail"] [name=from]`, "symkeep@example.org"+kb.Enter), chromedp.WaitVisible(".notice.good"))
 	mustRun(t, 0, "", "backup", "save", filepath.Join(t.TempDir(), "backup"), "--blobs", t.TempDir(), "--server", other.url())

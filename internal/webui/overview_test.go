@@ -19,7 +19,7 @@ func wellAPI() *fakeAPI {
 }
 
 func TestAttention(t *testing.T) {
-	wantPage(t, wellAPI().visit("GET", Root), 200, "Nothing needs attention", "backup to a folder was saved 1h", "!Needs attention")
+	wantPage(t, wellAPI().visit("GET", Root), 200, "Nothing needs attention", "backup to a directory was saved 1h", "!Needs attention")
 	failed := catalog.Package{ID: pageID, Product: "shop", Version: evil, State: catalog.StateFailed, Platforms: []string{"windows-x64"}}
 	for _, tt := range []struct {
 		route  string
@@ -31,7 +31,7 @@ func TestAttention(t *testing.T) {
 		{"missing", api.MissingSymbols{Missing: []api.MissingSymbol{{Module: "pay.pdb", Own: true, Count: 3}, {Module: "ntdll.pdb"}}}, []string{"pay.pdb", "3 requests", "!ntdll"}},
 		{"releases/failures", api.UnfixedFailures{Releases: []api.ReleaseSummary{{Product: "shop", Version: "2", NewGaps: 3}}}, []string{"shop 2", "3 new gaps"}},
 		{"cluster/mail", api.ClusterMail{}, []string{"Set a recipient"}},
-		{"cluster", api.ClusterStatus{ClusterID: "c", Healthy: true}, []string{"No backup is known"}},
+		{"cluster", api.ClusterStatus{ClusterID: "c", Healthy: true}, []string{"No backup has been recorded"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Reasons: []string{"node b is dead"}}, []string{"Node b is dead", "!is healthy"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Healthy: true, Alarms: []catalog.Alarm{{Node: "b", Code: catalog.AlarmBitRot, Text: evil}, {Node: "a", Text: evil}}},
 			[]string{"Alarm bit-rot on a, b"}},
@@ -53,12 +53,12 @@ func TestBucketOnPages(t *testing.T) {
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 720}, []string{"made 12 minutes ago", "!bucket status", "!have restored"}},
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 36000, BackupOld: true}, []string{"is 10h old", "bucket status"}},
 		{api.BucketStatus{Bucket: restored}, []string{"restored 50 of 80 files"}},
-		{api.BucketStatus{Bucket: catalog.Bucket{Backup: done.Backup}}, []string{"form no chain", "feature raise"}},
+		{api.BucketStatus{Bucket: catalog.Bucket{Backup: done.Backup}}, []string{"are not chained", "feature raise"}},
 	} {
 		f := wellAPI()
 		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Healthy: true, Bucket: &tt.bucket}
 		for _, page := range []string{Root, clusterPath} {
-			wantPage(t, f.visit("GET", page), 200, append(tt.want, "!No backup is known")...)
+			wantPage(t, f.visit("GET", page), 200, append(tt.want, "!No backup has been recorded")...)
 		}
 	}
 }

@@ -46,9 +46,11 @@ func dataURL(mediaType string, content []byte) template.URL {
 }
 
 func crashGroupTable(groups []render.CrashGroup) *Table {
-	t := &Table{Columns: []string{"Crashes", "Signature ID", "Signature", "Cause", "Locations", "Versions", "Example file", "Uncertain because", "May be several bugs because"}}
+	t := &Table{Columns: []string{"Crashes", "Signature ID", "Signature", "Cause", "Locations", "Versions", "Example file",
+		"Note", "Uncertain because", "May be several bugs because"}}
 	for _, g := range groups {
-		cells := spreadsheetCells(g.Signature.ID, g.Title, g.Cause, allCounts(g.Causes), allCounts(g.Versions), g.Example.File, g.Doubt, g.SeveralBugs)
+		cells := spreadsheetCells(g.Signature.ID, g.Title, g.Cause, allCounts(g.Causes), allCounts(g.Versions), g.Example.File,
+			g.Signature.Note, g.Doubt, g.SeveralBugs)
 		t.Rows = append(t.Rows, append([]Cell{number(g.Count)}, cells...))
 	}
 	return t

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,4 +59,31 @@ func TestManualLinks(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestManualSearch expects that common searches find the right page of the real manual among the first three results.
+func TestManualSearch(t *testing.T) {
+	m, err := loadManual()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for query, want := range map[string]string{
+		"How do I delete old builds?":    "retention.md",
+		"How do I set up Visual Studio?": "debuggers.md",
+		"send alerts to Slack":           "notifications.md",
+		"disaster recovery":              "backup.md",
+		"reverse proxy":                  "proxies.md",
+		"SSO":                            "security.md",
+		"--gossip-addr":                  "configuration.md",
+		"pdb-trunc":                      "findings.md",
+	} {
+		var got []string
+		for _, r := range m.Search(query, 3) {
+			got = append(got, r.Page.Name)
+		}
+		if !slices.Contains(got, want) {
+			t.Errorf("Search(%q) = %q, want %s", query, got, want)
+		}
+	}
+	wantPage(t, wellAPI().visit("GET", manualPath+"reference/push.md"), 200, `href="/ui/manual/start.md"`, `href="/ui/manual/reference/push.md" aria-current`)
 }

@@ -161,7 +161,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 func packageTable(r request, packages []catalog.Package) *Table {
 	t := &Table{ID: "packages", Caption: "Packages", Empty: "No matching packages.",
 		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed"},
-		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Pushed by", "Files", "Errors"}, SingleLine: true}
+		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Commit", "Pushed by", "Files", "Errors"}, SingleLine: true}
 	if r.exporting() {
 		t.Columns = append(t.Columns, "Package")
 	}

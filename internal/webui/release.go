@@ -91,6 +91,7 @@ func versionPackages(r request, packages []catalog.Package) *Table {
 		return t
 	}
 	t.Columns = t.Columns[2:]
+	t.ExportOnly = []string{"Files", "Errors"} // there is room for the commit and the pusher here
 	for i, row := range t.Rows {
 		row[2] = text(cmp.Or(row[2].Text, "unknown")).withLink(row[0].Link)
 		t.Rows[i] = row[2:]

@@ -30,7 +30,7 @@ var spellings = strings.NewReplacer(
 // stopWords are ignored, so that a whole question finds the same pages as its keywords.
 const stopWords = " a about after all an and any are as at be been but by can could did do does for from get gets go goes has have happen happens how i if in " +
 	"into is it its just many me mean much my need of on or our possible s should so some that the their them then there these they this to us " +
-	"want was way we what when where which who why will with would you your "
+	"want was way we what when where which why will with would you your "
 
 func splitWords(text string) []word {
 	text = spellings.Replace(" " + strings.ToLower(text) + " ")

@@ -38,7 +38,7 @@ func (s server) sentryToken() string {
 }
 
 func (s server) sentry() guide {
-	return guide{ID: "sentry", Program: "sentry",
+	return guide{ID: "sentry-upload", Program: "sentry",
 		Where: "Use this command if your build runs sentry, the successor to sentry-cli.",
 		Settings: []string{
 			s.sentryToken() + " SENTRY_URL=" + s.pushURL() +

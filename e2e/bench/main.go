@@ -52,7 +52,7 @@ type config struct {
 }
 
 // limit is how long a part may take.
-const limit = 20 * time.Minute
+const limit = 40 * time.Minute
 
 // A part measures some lines of the table.
 type part struct {

@@ -23,6 +23,7 @@ ROUNDS   ?= 5
 PARTS    ?=
 BASE     ?=
 RELEASED ?= a2a8f5dd
+PREVIOUS ?= 97f28d6c
 PAIRS    ?= 17
 FAMILY   ?=
 PREFIX   ?= /usr/local
@@ -127,6 +128,11 @@ else
 	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine causes planted) \
 	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
+ifneq ($(if $(PARTS),$(filter nightly farm,$(BENCH_PARTS)),all),)
+	@scripts/need.sh debuggers node truth
+	$(call build-base,$(PREVIOUS))
+	mv tmp/symkeep-base tmp/symkeep-previous
+endif
 ifneq ($(if $(PARTS),$(filter push,$(BENCH_PARTS)),all),)
 	@scripts/need.sh debuggers node truth
 	$(call build-base,$(RELEASED))

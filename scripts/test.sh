@@ -116,7 +116,7 @@ step() {
 steps() {
 	local name begun result line times=
 	for name in $3; do
-		[[ " $2 " = *" $name "* ]] || { echo "test.sh: make test-$1 has no step $name, wanted one of: $2" >&2; exit 2; }
+		[[ " $2 " = *" $name "* ]] || { echo "test.sh: make test-$1 has no step $name, expected one of: $2" >&2; exit 2; }
 	done
 	prepare
 	divide

@@ -44,7 +44,7 @@ var plantedCauses = map[string]string{
 	"handled-null":      "null pointer",
 	"overflow":          "stack overflow",
 	"handled-overflow":  "stack overflow",
-	"outside":           "signal from outside",
+	"outside":           "external signal",
 	"again-null":        "null pointer",
 	"again-wild":        "invalid memory access [guess]",
 	"raise":             "",

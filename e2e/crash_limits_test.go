@@ -54,7 +54,7 @@ func TestCrashLimits(t *testing.T) {
 	refuse("crash: threads", crashRoute, "threads: found", crashJSON("", copies(api.MaxCrashThreads+1, `{"registers":{`+numbered(17, `"r%d":"0x1"`)+`}}`)))
 	refuse("crash: modules", crashRoute, "modules: found", crashJSON(modulesJSON(api.MaxCrashModules+1), "{}"))
 	refuse("crash: elements", crashRoute, "more than 214688", crashJSON("", `{"frames":[`+copies(214_687, "{}")+"]}"))
-	refuse("crash: stack", crashRoute, "stacks: found", crashJSON("", `{"stack":"`+strings.Repeat("AAAA", api.MaxCrashStack/3+1)+`"}`))
+	refuse("crash: stack", crashRoute, "stack memory in bytes: found", crashJSON("", `{"stack":"`+strings.Repeat("AAAA", api.MaxCrashStack/3+1)+`"}`))
 	refuse("crash: registers", crashRoute, "registers: found", crashJSON("", `{"registers":{`+numbered(257, `"r%d":"0x1"`)+"}}"))
 	refuse("crash: rules", crashRoute, "rules: found", crashJSON(`{"rules":[`+numbered(api.MaxCrashRules+1, `{"offset":"%#x"}`)+"]}", "{}"))
 	refuse("crash: keys", crashRoute, "keys: found", crashJSON(`{"keys":[`+numbered(17, `{"role":"sym","q":"a/%032X0/a.sym"}`)+"]}", "{}"))

@@ -50,9 +50,9 @@ func TestSymbolicateCommand(t *testing.T) {
 	}
 	const stack = `#0 +load at \S+shop.c:4 \[inlined\]\n +#0 +total at \S+shop.c:7 .*\n +#1 +main at \S+shop.c:9 \(shop\+0x\w+\)\n`
 
-	symbolicate(1, `(?s)crash: SIGSEGV.*\nshop +no symbols +nobody pushed it`, core)
+	symbolicate(1, `(?s)crash: SIGSEGV.*\nshop +no symbols +no symbols uploaded`, core)
 	push("1", "1/shop.debug")
-	symbolicate(0, `\nshop +callers may be wrong +the debug information was pushed, but not the program`, core)
+	symbolicate(0, `\nshop +callers may be wrong +the debug info was pushed, but not the binary`, core)
 	push("1", "1/shop")
 	push("2", "2")
 	symbolicate(0, stack, core)
@@ -71,13 +71,13 @@ func TestSymbolicateCommand(t *testing.T) {
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	eventually(t, "an answer without a leader", func() error {
-		if r := symkeep(t, "symbolicate", "--server", n.url(), core); !strings.Contains(r.stderr, "this answer may be outdated") {
+		if r := symkeep(t, "symbolicate", "--server", n.url(), core); !strings.Contains(r.stderr, "this result may be out of date") {
 			return fmt.Errorf("%s%s", r.stdout, r.stderr)
 		}
 		return nil
 	})
 	symbolicate(0, stack, core)
-	symbolicate(4, "this answer may be outdated", backtrace, "--product", "shop", "--version", "3")
+	symbolicate(4, "this result may be out of date", backtrace, "--product", "shop", "--version", "3")
 	if r := command(t, "grep", "-rlD", "skip", "secret-4711", c.dir); r.stdout != "" {
 		t.Errorf("these files of the nodes have memory of the process:\n%s", r.stdout)
 	}

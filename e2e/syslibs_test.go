@@ -40,7 +40,7 @@ func TestSystemLibraries(t *testing.T) {
 	mustPush(t, n.url(), "system", libc)
 	limited := "http://_:" + scopeToken(t, n, "--role", "reader", "--product", "app") + "@" + n.http
 	r := symkeep(t, "symbolicate", "--server", limited, "--sysroot", t.TempDir(), failed)
-	if text := r.stdout + r.stderr; !strings.Contains(text, "token that includes `--product system`") || strings.Contains(text, "nobody pushed") {
+	if text := r.stdout + r.stderr; !strings.Contains(text, "token that includes `--product system`") || strings.Contains(text, "no symbols uploaded") {
 		t.Errorf("with a limited token: want the advice to ask for the product system in\n%s", text)
 	}
 	for _, stacks := range []api.Stacks{copied, coreStacks(t, n, failed, "--sysroot", t.TempDir())} {

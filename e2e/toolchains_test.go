@@ -56,7 +56,7 @@ func TestToolchains(t *testing.T) {
 
 func checkCleanReport(t *testing.T, report string) {
 	t.Helper()
-	missesSources := strings.Contains(report, "; without ") || strings.Contains(report, "GEN-NOSOURCE")
+	missesSources := strings.Contains(report, "; omitted: ") || strings.Contains(report, "GEN-NOSOURCE")
 	if missesSources || !strings.Contains(report, " 0 errors, 0 warnings") {
 		t.Errorf("want no warnings and no missing sources in:\n%s", report)
 	}

@@ -59,7 +59,7 @@ func file(version, name string, kind catalog.FileKind, arch string, build int) v
 }
 
 func TestProductWithoutVersion(t *testing.T) {
-	for version, want := range map[string]string{"1": "the crash does not include the module's ID, and no version was specified", "": "nobody pushed it"} {
+	for version, want := range map[string]string{"1": "the crash does not include the module's ID, and no version was specified", "": "no symbols uploaded"} {
 		s, err := cluster{files: files{file(version, "app.pdb", catalog.KindPDB, "x64", 1)}}.stacks(t, api.Crash{Product: "shop",
 			Modules: []api.CrashModule{{Name: "app.exe"}}, Threads: []api.CrashThread{{Frames: []api.CrashFrame{{}}}}})
 		if got := gaps(s); err != nil || len(got) != 1 || !strings.Contains(got[0], want) {

@@ -116,7 +116,7 @@ func TestTraceOfOtherBuild(t *testing.T) {
 func TestBuildsOfAssembly(t *testing.T) {
 	const image, pdb = catalog.KindPE, catalog.KindPortablePDB
 	for want, pushed := range map[string][]files{
-		"nobody pushed it": { // the build is selected, but the cluster of the test serves nothing
+		"no symbols uploaded": { // the build is selected, but the cluster of the test serves nothing
 			{assembly("1", pdb, 1)},
 			{assembly("1", image, 1), assembly("1", pdb, 1), assembly("2", pdb, 2)},
 			{assembly("1", image, 9, 1), assembly("1", image, 1), assembly("1", pdb, 1)}, // ReadyToRun

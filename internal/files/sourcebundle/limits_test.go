@@ -20,7 +20,7 @@ func TestLimits(t *testing.T) {
 	zeros := strings.Repeat("\x00", catalog.MaxSourceFile)
 	for want, bundle := range map[string][]byte{
 		"more than 200000 files": withManifest(`{"files":{` + entries.String() + `"last":{}}}`),
-		"bytes of manifest.json": withManifest(strings.Repeat(" ", 32<<20+1)),
+		"bytes in manifest.json": withManifest(strings.Repeat(" ", 32<<20+1)),
 		"per compressed byte":    bundletest.Sources(map[string]string{"/a": zeros, "/b": zeros, "/c": zeros}),
 	} {
 		if _, err := read(t, bundle); !container.Faulty(err) || !strings.Contains(err.Error(), want) {

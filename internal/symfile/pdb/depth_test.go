@@ -91,7 +91,7 @@ func TestDepth(t *testing.T) {
 		{"shared name", symfiletest.PDBRecords, func(b []byte) { copy(b[14:20], "mainly") }, pdb.ErrSymbols, "NUL"},
 		{"publics hash", symfiletest.PDBPublics, func(b []byte) { put32(b, 4000) }, pdb.ErrSymbols, "public symbols"},
 		{"publics signature", symfiletest.PDBPublics, func(b []byte) { put32(b[hashAt:], 0) }, pdb.ErrSymbols, "signature"},
-		{"publics rows", symfiletest.PDBPublics, func(b []byte) { put32(b[hashAt+8:], 9) }, pdb.ErrSymbols, "rows"},
+		{"publics rows", symfiletest.PDBPublics, func(b []byte) { put32(b[hashAt+8:], 9) }, pdb.ErrSymbols, "8-byte records"},
 		{"publics row", symfiletest.PDBPublics, func(b []byte) { put32(b[hashAt+16:], 3) }, pdb.ErrSymbols, "the start of a record"},
 		{"publics buckets", symfiletest.PDBPublics, func(b []byte) { put32(b[bucketAt:], 0xFFFF) }, pdb.ErrSymbols, "16 buckets"},
 		{"publics by address", symfiletest.PDBPublics, func(b []byte) { put32(b[len(b)-4:], 4) }, pdb.ErrSymbols, "address map entry"},

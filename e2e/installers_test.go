@@ -41,7 +41,7 @@ func TestInstallers(t *testing.T) {
 	}
 	for _, name := range []string{"closed", "closed.tar"} {
 		expect(t, 3, check+"@/pushed/linux @/"+name, "could not be checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
-			"a cpio archive", "an ISO image", "a self-extracting archive", "cut short", "is encrypted", "split.asar.unpacked, which is missing",
+			"a cpio archive", "an ISO image", "a self-extracting archive", "truncated: found", "is encrypted", "split.asar.unpacked, which is missing",
 			"the one it was built from")
 	}
 	for _, name := range []string{"msi", "msi.tar"} {
@@ -69,7 +69,7 @@ func TestInstallers(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("dotnet: %v\n%s", err, out)
 		}
-		expect(t, 3, check+project+"/out/App", "could not be checked: it is a single-file program of .NET")
+		expect(t, 3, check+project+"/out/App", "could not be checked: it is a single-file .NET executable")
 		if r := symkeep(t, strings.Fields(check+project+"/bin --json --server "+server)...); !strings.Contains(r.stdout, "App.dll") || strings.Contains(r.stdout, "single-file") {
 			t.Errorf("the check of the plain launcher and its assembly prints %s%s", r.stdout, r.stderr)
 		}

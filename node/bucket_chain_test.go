@@ -107,7 +107,7 @@ func TestBucketClone(t *testing.T) {
 		m.awaitAlarm("newer backup")
 		clone.awaitAlarm("two clusters")
 		plan, _ := clone.c.PlanPackages(t.Context(), api.PlanRequest{Change: api.ChangePurge, Packages: []catalog.PackageID{clone.push("late", breakpad(2, 300))}})
-		if !strings.Contains(plan.Bucket, "objected") {
+		if !strings.Contains(plan.Bucket, "a second cluster") {
 			t.Errorf("a purge says %q", plan.Bucket)
 		}
 

@@ -45,7 +45,7 @@ func TestBucketNotBackingUp(t *testing.T) {
 		}
 
 		spare.must(spare.c.TakeOverDespiteNewer(t.Context()))
-		spare.awaitAlarm("has objected")
+		spare.awaitAlarm("two clusters are using this bucket")
 		spare.until("the end of the alarm", func(api.BucketStatus) bool { return !spare.hasAlarm(catalog.AlarmNotBackingUp) })
 		owner.awaitAdvice("--despite-newer") // a restore would lose tuesday
 		owner.push("wednesday", breakpad(4, 300))

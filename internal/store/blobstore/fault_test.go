@@ -348,7 +348,7 @@ func TestWatermark(t *testing.T) {
 	if !errors.Is(err, catalog.ErrFull) {
 		t.Errorf("put on a full disk: %v, want ErrFull", err)
 	}
-	for _, want := range []string{"96.", "1000000000 bytes", "92 %", "free or add disk space"} {
+	for _, want := range []string{"96.", "1000000000 bytes", "92 %", "free up or add disk space"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("put on a full disk: %q does not say %q", err, want)
 		}

@@ -77,7 +77,7 @@ func TestErrorAnswers(t *testing.T) {
 			{200, "<html>Log in</html>", bucket.ErrRefused, "endpoint"},
 			{302, "", bucket.ErrRefused, "endpoint"},
 			{404, coded("NoSuchBucket"), bucket.ErrRefused, "create"},
-			{403, coded("AccessDenied"), bucket.ErrRefused, "rights"},
+			{403, coded("AccessDenied"), bucket.ErrRefused, "permissions"},
 			{403, coded("InvalidObjectState"), bucket.ErrArchived, "lifecycle"},
 			{409, coded("BlobArchived"), bucket.ErrArchived, "lifecycle"},
 			{409, coded("BlobImmutableDueToPolicy"), bucket.ErrRefused, "without an immutability policy"},
@@ -287,7 +287,7 @@ func TestSASExpires(t *testing.T) {
 				t.Errorf("se=%s: got %s", end, got)
 			}
 		}
-		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrRefused, "rights")
+		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrRefused, "permissions")
 		time.Sleep(25 * time.Hour)
 		wantError(t, b.Delete(t.Context(), "key"), bucket.ErrRefused, "expired at 2000-01-02T00:00:00Z")
 	})

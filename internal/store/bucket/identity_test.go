@@ -201,7 +201,7 @@ func TestValidTokenOutlastsTokenServer(t *testing.T) {
 // The test only calls Open, which sends no request.
 func TestAzureIdentityNeedsItsVariables(t *testing.T) {
 	for want, variables := range map[string]map[string]string{
-		"does not allow":  {"AZURE_STORAGE_SERVICE_ENDPOINT": ""},
+		"is not allowed":  {"AZURE_STORAGE_SERVICE_ENDPOINT": ""},
 		"ENDPOINT=https":  {"AZURE_STORAGE_SERVICE_ENDPOINT": "https://127.0.0.1"},
 		"both or neither": {"IDENTITY_HEADER": ""},
 		"outside Azure":   {"IDENTITY_HEADER": "", "IDENTITY_ENDPOINT": ""},

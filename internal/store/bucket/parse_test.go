@@ -28,7 +28,7 @@ var urls = map[string]string{
 	"s3://symbols?endpoint=":                       "empty",
 	"s3://symbols?endpoint=/":                      "endpoint",
 	"s3://symbols?endpoint=host:9000":              "https://HOST",
-	"s3://symbols?endpoint=https://host/symbols":   "without the name",
+	"s3://symbols?endpoint=https://host/symbols":   "without the bucket name",
 	"s3://symbols/a/../b":                          "prefix",
 	"s3://symbols/a&region=b":                      "prefix",
 	"azure://acme":                                 "container",

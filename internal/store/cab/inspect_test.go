@@ -88,9 +88,9 @@ func TestInspectorComparesWithWhatWasAnnounced(t *testing.T) {
 		name  string
 		other func(*cab.Info)
 	}{
-		{"raw SHA-256", func(i *cab.Info) { i.RawSHA256[0]++ }},
-		{"raw bytes", func(i *cab.Info) { i.RawSize++ }},
-		{"packed SHA-256", func(i *cab.Info) { i.PackedSHA256[0]++ }},
+		{"uncompressed data has SHA-256", func(i *cab.Info) { i.RawSHA256[0]++ }},
+		{"uncompressed size", func(i *cab.Info) { i.RawSize++ }},
+		{": compressed data has SHA-256", func(i *cab.Info) { i.PackedSHA256[0]++ }},
 		{"named", func(i *cab.Info) { i.Name = "other.pdb" }},
 		{"bytes", func(i *cab.Info) { i.PackedSize-- }},
 	} {

@@ -54,6 +54,9 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 	for _, why := range r.Skipped {
 		log.Error("newer backup skipped", "err", why)
 	}
+	for _, p := range r.LostPackages {
+		log.Error("package exists only in a skipped backup, so push it again", "package", p.ID, "product", p.Product, "version", p.Version)
+	}
 	for _, p := range r.Incomplete {
 		log.Error("package was purged after the backup, or its files are missing from the bucket", "package", p.ID, "product", p.Product, "version", p.Version)
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -53,7 +54,7 @@ func asPusher(ctx context.Context, products ...string) context.Context {
 
 func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 3)
+		nodes := startCluster(t, 2)
 		n := nodes[0]
 		v, remove := addVendor(t, nodes, catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Only: []string{"lib*"}})
 		defer remove()
@@ -62,7 +63,7 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 		for _, f := range files {
 			v.offer(f.lookup(), f.bytes)
 		}
-		purge := func(ctx context.Context, key, wantWarning string) {
+		purge := func(ctx context.Context, key, wantWarning string) catalog.PackageID {
 			id := n.push(key, sameBytes, breakpad(2, 100))
 			plan, err := n.PlanPackages(ctx, api.PlanRequest{Change: api.ChangePurge, Packages: []catalog.PackageID{id}})
 			if got := strings.Join(render.Losses(plan), "\n"); err != nil || !strings.Contains(got, wantWarning) {
@@ -71,27 +72,33 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 			if err := n.PurgePackage(ctx, id, api.DeleteRequest{}); err != nil {
 				t.Fatal(err)
 			}
+			return id
 		}
-		check := func(othersGetFiles bool) {
-			for range 2 { // before and after the rows of the package are removed
-				for _, f := range files {
-					n.fetches(catalog.Scope{}, f, othersGetFiles)
-					n.fetches(otherTeam, f, othersGetFiles)
-					n.fetches(catalog.Scope{Products: catalog.Limit{"app", "racing"}}, f, othersGetFiles)
-					n.fetches(catalog.Scope{Products: catalog.Limit{"app"}}, f, false)
-					n.fetches(catalog.Scope{Products: catalog.Limit{"app", "tools"}}, f, false)
-				}
-				time.Sleep(time.Minute)
+		checkReaders := func(othersGetFiles bool) {
+			for _, f := range files {
+				n.fetches(catalog.Scope{}, f, othersGetFiles)
+				n.fetches(otherTeam, f, othersGetFiles)
+				n.fetches(catalog.Scope{Products: catalog.Limit{"app", "racing"}}, f, othersGetFiles)
+				n.fetches(catalog.Scope{Products: catalog.Limit{"app"}}, f, false)
+				n.fetches(catalog.Scope{Products: catalog.Limit{"app", "tools"}}, f, false)
 			}
 		}
-		purge(asPusher(t.Context(), "app", "tools"), "first", "can still get")
-		check(true)
-		purge(asPusher(t.Context(), "app"), "narrower token", "can still get")
-		check(true)
-		purge(t.Context(), "operator", "all readers")
-		check(false)
-		purge(asPusher(t.Context(), "app"), "after the operator", "")
-		check(false)
+		check := func(purged catalog.PackageID, othersGetFiles bool) {
+			checkReaders(othersGetFiles)
+			time.Sleep(2*sweepEvery + retireEvery + eraseEvery) // until the rows, blobs and cached copies are removed
+			if _, err := n.fsm.Package(purged); !errors.Is(err, catalog.ErrNotFound) {
+				t.Fatalf("lookup of the purged package = %v, want ErrNotFound", err)
+			}
+			checkReaders(othersGetFiles)
+		}
+		id := purge(asPusher(t.Context(), "app", "tools"), "first", "can still get")
+		check(id, true)
+		id = purge(asPusher(t.Context(), "app"), "narrower token", "can still get")
+		check(id, true)
+		id = purge(t.Context(), "operator", "all readers")
+		check(id, false)
+		id = purge(asPusher(t.Context(), "app"), "after the operator", "")
+		check(id, false)
 	})
 }
 
@@ -110,35 +117,51 @@ func TestDeletedFileLeavesAllSites(t *testing.T) {
 					}
 				}
 				origin := sites[0]
-				checkRemoval(sites, breakpad(1, 100), origin.deleteNow)
-				checkRemoval(sites, breakpad(2, 100), origin.purgeNow)
+				checkRemovals(sites, removal{breakpad(1, 100), origin.deleteNow}, removal{breakpad(2, 100), origin.purgeNow})
 
 				// While one of its upstreams is down, a site marks its 404 responses as uncertain.
 				v, remove := addVendor(t, sites[:1], catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Only: []string{"lib*"}})
 				defer remove()
 				v.handle("", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
-				checkRemoval(sites, breakpad(3, 100), origin.deleteNow)
+				checkRemovals(sites, removal{breakpad(3, 100), origin.deleteNow})
 			})
 		})
 	}
 }
 
-// checkRemoval pushes a file to the first site, and removes it there while debuggers keep requesting it at all sites.
-func checkRemoval(sites []*testNode, f content, remove func(catalog.PackageID)) {
-	id := sites[0].push(f.path, f)
+// A removal is a file and the function that deletes or purges its package.
+type removal struct {
+	file   content
+	remove func(catalog.PackageID)
+}
+
+// checkRemovals pushes files to the first site, and removes them there while debuggers keep requesting them at all sites.
+func checkRemovals(sites []*testNode, removals ...removal) {
+	var ids []catalog.PackageID
+	for _, r := range removals {
+		ids = append(ids, sites[0].push(r.file.path, r.file))
+	}
 	for _, site := range sites {
 		time.Sleep(11 * time.Second) // so that the cached copies expire at different times
-		site.serves(f)
+		for _, r := range removals {
+			site.serves(r.file)
+		}
 	}
-	remove(id)
+	for i, r := range removals {
+		r.remove(ids[i])
+	}
 	for range 5 {
 		for _, site := range sites {
-			site.get(f.lookup())
+			for _, r := range removals {
+				site.get(r.file.lookup())
+			}
 		}
 		time.Sleep(7 * time.Second)
 	}
 	for _, site := range sites {
-		site.misses(f.lookup())
+		for _, r := range removals {
+			site.misses(r.file.lookup())
+		}
 	}
 }
 
@@ -170,12 +193,12 @@ func TestSitePassesOnCachedFiles(t *testing.T) {
 
 func TestUpstreamFilesAreRanked(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 3)
+		nodes := startCluster(t, 2) // each file's home node, and a node that forwards to it
 		first, removeFirst := addVendor(t, nodes, formerServer)
 		defer removeFirst()
 		second, removeSecond := addVendor(t, nodes, catalog.Upstream{Name: "second", Protocol: catalog.ProtocolSymSrv, Own: true})
 		defer removeSecond()
-		var winners []content
+		var pushed, winners []content
 		for i, tt := range []struct{ local, first, second, want string }{
 			{local: "public", first: "full", want: "full"},
 			{local: "bare", first: "public", want: "public"},
@@ -190,7 +213,7 @@ func TestUpstreamFilesAreRanked(t *testing.T) {
 				"full": full, "public": full.withoutLines(), "other public": breakpad(uint64(i), 400).withoutLines(), "bare": full.withoutSymbols(),
 			}
 			if tt.local != "" {
-				nodes[0].push(full.path, forms[tt.local])
+				pushed = append(pushed, forms[tt.local])
 			}
 			first.offer(full.lookup(), forms[tt.first].bytes)
 			if tt.second != "" {
@@ -198,6 +221,7 @@ func TestUpstreamFilesAreRanked(t *testing.T) {
 			}
 			winners = append(winners, forms[tt.want])
 		}
+		nodes[0].push("local", pushed...)
 		check := func() {
 			for _, n := range nodes {
 				for _, f := range winners {

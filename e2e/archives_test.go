@@ -184,7 +184,7 @@ func (p *packing) hostile(t *testing.T, n *node) {
 	if err := os.WriteFile(cut, whole[:len(whole)/2], 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[string]string{filepath.Join(dir, "bomb.zip"): "at most 200 are accepted", cut: "damaged"} {
+	for file, want := range map[string]string{filepath.Join(dir, "bomb.zip"): "the limit is 200", cut: "corrupt"} {
 		code, r := push(t, n.url(), "hostile", file)
 		if code != 3 || len(r.Files) != 1 || len(r.Files[0].Findings) != 1 || !strings.Contains(r.Files[0].Findings[0].Message, want) {
 			t.Errorf("push of %s = exit %d, %+v; want 3 and a text with %q", filepath.Base(file), code, r, want)

@@ -130,7 +130,7 @@ func TestUnreadable(t *testing.T) {
 		{build, locked.path, "permission denied"},
 		{locked.path, locked.path, "permission denied"},
 		{filepath.Dir(closed.path), filepath.Dir(closed.path), "permission denied"},
-		{link, "app.pdb", "link to nothing"},
+		{link, "app.pdb", "broken symbolic link"},
 	} {
 		cmd := exec.Command(prog, "push", "--server", "http://127.0.0.1:1", "--product", "p", "--version", "1", tt.path)
 		if os.Getuid() == 0 {
@@ -158,9 +158,9 @@ func TestUnknownPackage(t *testing.T) {
 		{[]string{"package", "show", unknown}, 1, unknown},
 		{[]string{"package", "retry", unknown}, 1, unknown},
 		{[]string{"package", "delete", "--yes", unknown}, 1, unknown},
-		{[]string{"package", "show", "../../etc"}, 2, "wanted an id from"},
+		{[]string{"package", "show", "../../etc"}, 2, "use an ID from"},
 		{[]string{"find", unknownKey[1:]}, 1, "never seen"},
-		{[]string{"find", "../../etc/passwd"}, 2, "neither"},
+		{[]string{"find", "../../etc/passwd"}, 2, "not a valid key"},
 		{[]string{"cluster", "remove", "--yes", "nobody"}, 1, "nobody"},
 		{[]string{"cluster", "drain", "nobody"}, 1, "nobody"},
 	} {

@@ -113,7 +113,7 @@ func (d desk) debug(prepare, token string) {
 func (d desk) followIndex(t *testing.T, name, address, suffix string) {
 	t.Helper()
 	f := newFixture(t, "connect "+name)
-	d.sh("./symkeep push --product win --version 1 --source-index '"+f.path("good", "windows")+"'/app.*", "source indexes ")
+	d.sh("./symkeep push --product win --version 1 --source-index '"+f.path("good", "windows")+"'/app.*", "source URLs ")
 	get := "curl -f --cacert ca.crt " + address + suffix + "/"
 	index := exportIndex(t, []byte(d.network.from(deskHost, "sh", "-c", "cd '"+d.dir+"'; "+get+f.ids["PDB_KEY"]+" --noproxy '*'").stdout))
 	if !strings.Contains(index, "\nSYMKEEP_SOURCES="+address+"\r") || strings.Contains(index, "skd_") {

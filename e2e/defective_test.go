@@ -30,9 +30,9 @@ func TestDefectivePackages(t *testing.T) {
 	}
 	var keys []string
 	for _, tt := range []struct{ dir, code, file, reason string }{
-		{"truncated", "PDB-TRUNC", "app.pdb", "the file is cut off: "},
-		{"mismatch", "PE-PDB-MISMATCH", "app.exe", "from another build"},
-		{"html", "GEN-HTML", "app.pdb", `a web page or XML text titled "502 Bad Gateway"`},
+		{"truncated", "PDB-TRUNC", "app.pdb", "the file is truncated: "},
+		{"mismatch", "PE-PDB-MISMATCH", "app.exe", "from a different build"},
+		{"html", "GEN-HTML", "app.pdb", `a web page or XML document titled "502 Bad Gateway"`},
 	} {
 		r := symkeep(t, "push", "--server", c.nodes[0].url(), "--product", tt.dir, "--version", "1.0", f.path(tt.dir))
 		if r.code != 3 {
@@ -49,8 +49,9 @@ func TestDefectivePackages(t *testing.T) {
 				t.Errorf("%s: %s lacks %s, %s or %q:\n%s", tt.dir, where, tt.code, tt.file, tt.reason, out)
 			}
 		}
-		if !hasFinding(shown, tt.file, tt.code, tt.reason) {
-			t.Errorf("%s: package show --json has no %s %s %q: %+v", tt.dir, tt.file, tt.code, tt.reason, shown.Files)
+		stored := strings.Replace(tt.reason, "is truncated", "is cut off", 1) // JSON keeps the stored wording
+		if !hasFinding(shown, tt.file, tt.code, stored) {
+			t.Errorf("%s: package show --json has no %s %s %q: %+v", tt.dir, tt.file, tt.code, stored, shown.Files)
 		}
 		box.await(t, shown, status.ClusterID)
 		for _, file := range shown.Files {

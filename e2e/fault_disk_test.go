@@ -31,7 +31,7 @@ func (f *fleet) blobsFull() {
 	victim := f.follower()
 	rest := f.Others(victim)
 	f.must(victim.Fill(rig.Data, 2<<20))
-	f.sees(rest[0], "node "+victim.Name, "refuses pushes", "full")
+	f.sees(rest[0], "node "+victim.Name, "rejects pushes", "full")
 	f.alarm(rest[0], victim, catalog.AlarmDiskFull)
 	product, dir := f.files()
 	r := symkeep(f.t, "push", "--json", "--timeout", "5s", "--server", victim.URL(), "--product", product, "--version", "1", dir)

@@ -45,7 +45,7 @@ func TestFetchRelease(t *testing.T) {
 	for _, job := range []string{"1", "2"} {
 		w.sh(t, settings(w.sh(t, empty+"symkeep fetch --sources -o symbols app"+job), "Command for gdb", "")[1]+" -batch -ex 'list main'", "// job "+job)
 	}
-	w.sh(t, empty+"symkeep fetch --sources -o both 'app[12]' 2>&1", "different source files")
+	w.sh(t, empty+"symkeep fetch --sources -o both 'app[12]' 2>&1", "may use different versions of")
 
 	id := strings.Split(f.ids["PDB_KEY"], "/")[1]
 	w.sh(t, empty+"symkeep fetch --sources -o id "+id+"; test -s id/"+f.ids["PDB_KEY"], "sources: 1 of", ".srcpath")

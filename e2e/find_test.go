@@ -137,7 +137,7 @@ func TestFindExplains(t *testing.T) {
 	e.compile(t, "app", "first")
 	e.compile(t, "other/app", "second")
 	debug := "buildid/" + e.ids["app"] + "/debuginfo"
-	e.want(t, debug, api.AnswerNeverSeen, "deleted and failed packages for 14 days", "push the files of the build")
+	e.want(t, debug, api.AnswerNeverSeen, "deleted and failed packages for 14 days", "push the build that produced")
 
 	e.run(t, "objcopy", "--only-keep-debug", filepath.Join(e.dir, "app"), filepath.Join(e.dir, "app.debug"))
 	e.run(t, "strip", filepath.Join(e.dir, "app"))
@@ -148,7 +148,7 @@ func TestFindExplains(t *testing.T) {
 	e.want(t, "http://127.0.0.1:8480/"+debug, api.AnswerServed, "package "+whole, "")
 
 	for _, k := range find(t, e.nodes[1], 1, filepath.Join(e.dir, "other/app")) {
-		if k.Answer != api.AnswerNeverSeen || len(k.Near) == 0 || k.Near[0].Relation != api.OtherID || !strings.Contains(k.Next, "another build") {
+		if k.Answer != api.AnswerNeverSeen || len(k.Near) == 0 || k.Near[0].Relation != api.OtherID || !strings.Contains(k.Next, "a different build") {
 			t.Errorf("find other/app = %+v, want the known build of app near", k)
 		}
 	}

@@ -33,7 +33,7 @@ func TestForeignCluster(t *testing.T) {
 		t.Errorf("a node of another cluster is a member: %v, %v", ok, err)
 	}
 	mustRun(t, 1, "belongs to cluster", "cluster", "join", n.gossip, "--server", foreign.url())
-	r := mustRun(t, 1, "servers of one cluster only", "push", "--server", urls(n, foreign), "--product", "p", "--version", "1", makePackage(t, c.dir, "both"))
+	r := mustRun(t, 1, "but the push started in cluster", "push", "--server", urls(n, foreign), "--product", "p", "--version", "1", makePackage(t, c.dir, "both"))
 	if strings.Contains(r.stdout, string(catalog.Good)) {
 		t.Errorf("push to two clusters: %s", r.stdout)
 	}

@@ -146,7 +146,7 @@ func testCertificateChange(t *testing.T, n *node, dir string) {
 	if err := os.WriteFile(filepath.Join(dir, "tls.crt"), []byte("nothing"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	n.waitLog("new TLS certificate refused")
+	n.waitLog("rejected the new TLS certificate")
 	use("third")
 	if got := curl(t, n.url()+"/metrics"); !strings.Contains(string(got.body), "\nsymkeep_tls_cert_expiry ") {
 		t.Errorf("GET /metrics = %d without the expiry of the certificate", got.status)

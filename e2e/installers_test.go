@@ -46,7 +46,7 @@ func TestInstallers(t *testing.T) {
 	}
 	for _, name := range []string{"msi", "msi.tar"} {
 		expect(t, 3, check+"@/pushed/linux @/"+name, "wrapper.msi", "readme.msi", "wrapper around another installer", "mixed.msi/Binary.Setup",
-			`its cabinet "a.cab" is not beside it`)
+			`its external cabinet "a.cab" was not found`)
 	}
 	expect(t, 3, check+"@/truncated", "shop.msi A shipped file could not be checked", "1 gap")
 	expect(t, 0, check+"@/pushed/external/A.CAB @/pushed/external/shop.msi", "1 shipped binary")

@@ -50,7 +50,7 @@ func TestJobs(t *testing.T) {
 		code          int
 		text          string
 	}{
-		{"other product", "lib", job, 5, "for product app"},
+		{"other product", "lib", job, 5, "limited to product app"},
 		{"no permission", "app", []string{"GITHUB_ACTIONS=true"}, 5, "id-token: write"},
 		{"no job", "app", nil, 5, "SYMKEEP_TOKEN"},
 		{"variable", "app", []string{"SYMKEEP_ID_TOKEN=" + issuer.Token(nil)}, 0, ""},

@@ -35,7 +35,7 @@ func TestMillionMembers(t *testing.T) {
 	c.found(1, nil)
 	n := c.nodes[0]
 	atLimit, overLimit := writeCrowdedArchives(t, c.dir)
-	const refusal = "at most 1000000 are accepted"
+	const refusal = "the limit is 1000000"
 
 	// The refusal comes first, because the peak memory of the node never falls.
 	for _, tt := range []struct {

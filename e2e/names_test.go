@@ -36,7 +36,7 @@ func TestNameOfFounder(t *testing.T) {
 		return nil
 	})
 	for _, n := range namesakes {
-		if log := n.log(t); strings.Contains(log, "this node holds everything") {
+		if log := n.log(t); strings.Contains(log, "this node stores all its assigned replicas") {
 			t.Errorf("a node of the founder's name became a member:\n%s", log)
 		}
 	}

@@ -68,7 +68,7 @@ func TestNuGetPush(t *testing.T) {
 			t.Errorf("push of a cut PDB to %s says:\n%s", url, out)
 		}
 	}
-	for key, want := range map[string]string{"none": "needs a token", s.token("--role", "pusher", "--product", "other", "other"): `not for "App"`} {
+	for key, want := range map[string]string{"none": "needs a token", s.token("--role", "pusher", "--product", "other", "other"): `cannot access "App"`} {
 		if out := push(1, "cut.snupkg", "--source", s.url+index, "--api-key", key); !strings.Contains(out, want) {
 			t.Errorf("push with a wrong key does not say %q:\n%s", want, out)
 		}

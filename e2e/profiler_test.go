@@ -135,7 +135,7 @@ func TestProfilerCompanions(t *testing.T) {
 	}
 	const inlined = `"inlines":[{"function":"shared_by_both"`
 	a := frameIn(t, filepath.Join(dir, "a"), "outer", mustPush(t, url, "a", "--allow", "ELF-ALTLINK", filepath.Join(dir, "a")))
-	a.has(t, url, `"function":"outer"`, "are in a dwz file")
+	a.has(t, url, `"function":"outer"`, "are in a separate dwz file")
 	mustPush(t, url, "common", filepath.Join(dir, "common"))
 	a.has(t, url, `"function":"outer"`, inlined)
 	c := frameIn(t, filepath.Join(dir, "c"), "outer", mustPush(t, url, "c", filepath.Join(dir, "c"), filepath.Join(dir, "c.dwp")))
@@ -156,7 +156,7 @@ func TestMissingDWP(t *testing.T) {
 	app := filepath.Join(dir, "app")
 	pushed := mustPush(t, url, "app", "--allow", "ELF-DWO", app+".debug")
 	frame := frameIn(t, app+".debug", "main", pushed)
-	frame.has(t, url, `"function":"main"`, "inlined calls of app.debug are in .dwo files")
+	frame.has(t, url, `"function":"main"`, "inlining info for app.debug is in .dwo files")
 
 	mustPush(t, url, "app", app, app+".debug", app+".dwp")
 	crash := fmt.Sprintf(`{"modules": [{"name": "app", "keys": [{"role": "debug", "q": "buildid/%[1]s/debuginfo"},

@@ -27,7 +27,7 @@ func TestRecoverLostQuorum(t *testing.T) {
 	if err := os.RemoveAll(gone.dir); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, 2, "have no vote then: n2 (", "cluster", "recover", "--data-dir", survivor.dir)
+	mustRun(t, 2, "will become non-voters: n2 (", "cluster", "recover", "--data-dir", survivor.dir)
 	var p api.RecoverPlan
 	runJSON(t, 0, &p, "cluster", "recover", "--data-dir", survivor.dir, "--yes")
 	if !p.Done || p.Name != "n1" || len(p.Voters) != 3 || p.GoesOn <= p.LastIndex {

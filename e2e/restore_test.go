@@ -100,7 +100,7 @@ func (c backedUp) checkOnlyReads(restored *cluster, purge api.Result) {
 	restored.operator("package", "purge", string(purge.Package), "--yes")
 	restored.operator("bucket", "set", c.server.URL)
 	restored.operator("bucket", "compare")
-	mustRun(c.t, 1, "only reads", "bucket", "backup", "--server", restored.nodes[0].url())
+	mustRun(c.t, 1, "read-only mode", "bucket", "backup", "--server", restored.nodes[0].url())
 	if n := writes() - before; n > 0 || !maps.Equal(objects, c.list("")) {
 		c.t.Errorf("a restored cluster sent %d writes; the bucket had %v, and has %v", n, objects, c.list(""))
 	}

@@ -59,7 +59,7 @@ func TestClusterSecure(t *testing.T) {
 	}
 	rotation := startSymkeep(t, "cluster", "key", "rotate", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
 	eventually(t, "cluster key rotate names the member that is away", func() error {
-		if said := rotation.stderr.String(); !strings.Contains(said, "waiting: "+away.name+" does not answer") {
+		if said := rotation.stderr.String(); !strings.Contains(said, "waiting: "+away.name+" is not responding") {
 			return fmt.Errorf("it printed %q", said)
 		}
 		return nil

@@ -113,8 +113,8 @@ func TestSentryCLI(t *testing.T) {
 	})
 	t.Run("tokens", func(t *testing.T) {
 		args := []string{compileOdd(t).dir}
-		sentryUpload(t, s.url, token, "other", args, 1, `not for "other"`, "403")
-		sentryUpload(t, s.url, "of-sentry", "odd", args, 1, "set SENTRY_AUTH_TOKEN to a token", "401")
+		sentryUpload(t, s.url, token, "other", args, 1, `cannot access "other"`, "403")
+		sentryUpload(t, s.url, "of-sentry", "odd", args, 1, "set SENTRY_AUTH_TOKEN to a symkeep token", "401")
 	})
 	t.Run("proxies", func(t *testing.T) {
 		nginx, _ := startNginx(t, s.nodes, nil)

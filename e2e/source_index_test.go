@@ -46,9 +46,9 @@ func TestSourceIndex(t *testing.T) {
 		return r
 	}
 
-	pushAs("app", 0, "only if you push with --source-index", "--sources")
+	pushAs("app", 0, "push with --source-index so that", "--sources")
 	pushAs("other", 3, "GEN-CONFLICT", "--source-index")
-	pushAs("app", 2, "without a token", "--source-index="+n.url()+"/t/skd_0")
+	pushAs("app", 2, "must not contain a token", "--source-index="+n.url()+"/t/skd_0")
 	pushAs("app", 2, "--source-index=URL", "--source-index", n.url())
 	if !bytes.Equal(served(), original) {
 		t.Error("the node does not serve the original PDB")

@@ -58,7 +58,7 @@ func TestSymUpload(t *testing.T) {
 		v2(1, "error SYM-RECORD: ", file, url+path)
 		curl(t, url+key).want(t, "the bad file", http.StatusNotFound, nil)
 		upload(1, "401", file, url+path)
-		v2(1, "not for 'other'", file, url+"/api/breakpad/other")
+		v2(1, "cannot access 'other'", file, url+"/api/breakpad/other")
 	}
 	var states []catalog.State
 	for _, p := range s.packages("app") {

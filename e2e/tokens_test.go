@@ -68,7 +68,7 @@ func TestTokens(t *testing.T) {
 	asAdmin, asNightly := []string{"SYMKEEP_TOKEN=" + admin}, []string{"SYMKEEP_TOKEN=" + nightly}
 	run(5, asNightly, "cluster", "access", "--api", "open", "--server", n.url())
 	other := append(push, "--product", "other")
-	if r := run(5, asNightly, other...); !strings.Contains(r.stderr, "for product app") {
+	if r := run(5, asNightly, other...); !strings.Contains(r.stderr, "limited to product app") {
 		t.Errorf("push of another product says %q", r.stderr)
 	}
 	id := string(lastResult(t, run(0, asAdmin, other...)).Package)

@@ -54,7 +54,7 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	s.killDuringPush(t)
 	w.run(t, `symkeep bucket set "`+bucket.URL+`" && symkeep bucket backup`, 0)
 	w.run(t, `symkeep cluster join `+upstream.gossip, 1, "not supported")
-	w.run(t, `symkeep cluster check || echo warnings`, 0, "works alone")
+	w.run(t, `symkeep cluster check || echo warnings`, 0, "runs standalone")
 	w.run(t, `symkeep backup save all.bak --blobs blobs`, 0)
 	w.run(t, `net stop symkeep && symkeep service stop`, 0)
 	w.run(t, `symkeep token list --data-dir `+serviceHome+`\data`, 4, "its node is not running")
@@ -123,7 +123,7 @@ func (s *wineService) reboot(t *testing.T) {
 func (s *wineService) failToStart(t *testing.T) {
 	s.reboot(t)
 	verbose := wine{append(slices.Clip(s.env), "WINEDEBUG=-all,err+eventlog"), s.dir}
-	verbose.run(t, `symkeep service start`, 1, `unknown key "colour"`, "The node has failed with exit status 2", `unknown key \"colour\"`)
+	verbose.run(t, `symkeep service start`, 1, `unknown key "colour"`, "The node failed with exit status 2", `unknown key \"colour\"`)
 }
 
 // pushDuringBackup more than doubles the catalog while a client does not read its backup. If the push had to wait for the backup,

@@ -40,8 +40,8 @@ func TestWindows(t *testing.T) {
 		for _, old := range []string{`'old'`, `.\Old\`, `".\Debug Dir\Old\"`, `"%~dp0Debug Dir\Old"`} {
 			w.run(t, `symkeep check "Debug Dir\" --exclude `+old, 0, "1 excluded")
 		}
-		w.run(t, `lock "Debug Dir\build.log" symkeep check "Debug Dir" --exclude Old`, 0, "skipped build.log: another program has locked it")
-		w.run(t, `lock "Debug Dir\app.pdb" symkeep check "Debug Dir" --exclude Old`, 1, "app.pdb: another program has locked it")
+		w.run(t, `lock "Debug Dir\build.log" symkeep check "Debug Dir" --exclude Old`, 0, "skipped build.log: locked by another process")
+		w.run(t, `lock "Debug Dir\app.pdb" symkeep check "Debug Dir" --exclude Old`, 1, "app.pdb: locked by another process")
 	})
 	t.Run("symstore", func(t *testing.T) {
 		const store = ` /s "\\server\symbols\"`

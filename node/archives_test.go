@@ -140,11 +140,11 @@ func testArchiveRefused(t *testing.T, n *testNode) {
 		text string
 	}{
 		"cut.zip":    {good[:len(good)-8], container.ErrDamaged.Error()},
-		"bomb.zip":   {containertest.Swelling("a.sym", make([]byte, 1<<20), 80), "at most 200 are accepted"},
-		"slip.zip":   {archiveOf(t, f, content{"../../x.sym", f.bytes}), "only dots"},
+		"bomb.zip":   {containertest.Swelling("a.sym", make([]byte, 1<<20), 80), "the limit is 200"},
+		"slip.zip":   {archiveOf(t, f, content{"../../x.sym", f.bytes}), "only of dots"},
 		"hollow.zip": {archiveOf(t, f, content{"b.pdb", nil}), `"hollow.zip/b.pdb" is empty`},
-		"a.7z":       {append([]byte("7z\xbc\xaf\x27\x1c"), make([]byte, 50)...), "unfinished archive"},
-		"plain.sym":  {f.bytes, "not an archive"},
+		"a.7z":       {append([]byte("7z\xbc\xaf\x27\x1c"), make([]byte, 50)...), "archive may be incomplete"},
+		"plain.sym":  {f.bytes, "unknown archive format"},
 	} {
 		_, err := n.putArchive(id, name, tt.body)
 		wantError(t, "PUT "+name, err, catalog.ErrInvalid)

@@ -295,7 +295,7 @@ func TestUnreadableLines(t *testing.T) {
 			t.Helper()
 			for _, reader := range []catalog.Limit{nil, {"app"}} {
 				r, err := n.releases.CheckRelease(access.WithScope(t.Context(), catalog.Scope{Products: reader}), api.ReleaseRequest{Product: "app", Version: "1"})
-				if err != nil || r.Complete == want || strings.Contains(fmt.Sprint(r.Gaps), "without a limit") != want {
+				if err != nil || r.Complete == want || strings.Contains(fmt.Sprint(r.Gaps), "access to all products") != want {
 					t.Errorf("gaps for %q = %+v, %v, want a gap: %t", reader, r.Gaps, err, want)
 				}
 			}
@@ -304,7 +304,7 @@ func TestUnreadableLines(t *testing.T) {
 		n.pushWith(catalog.Limit{"app"}, "app", "1", lib[1].content)
 		wantGap(true)
 		for path := range lib[1].quality {
-			if got, err := n.FindKeys(t.Context(), []api.FindQuery{{Q: path[1:]}}); err != nil || !strings.Contains(got[0].Text, "limited to app") || !strings.Contains(got[0].Next, "both products") {
+			if got, err := n.FindKeys(t.Context(), []api.FindQuery{{Q: path[1:]}}); err != nil || !strings.Contains(got[0].Text, "scoped to app") || !strings.Contains(got[0].Next, "both products") {
 				t.Errorf("find %s = %+v, %v, want the reason and the remedy", path, got, err)
 			}
 		}

@@ -207,7 +207,7 @@ func TestFullDisk(t *testing.T) {
 	wantError(t, "archive on a disk at no-ingest", err, catalog.ErrFull)
 	err = n.upload(id, breakpad(42, 1000))
 	wantError(t, "upload on a disk at no-ingest", err, catalog.ErrFull)
-	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free or add disk space"} {
+	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free up or add disk space"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("upload on a disk at no-ingest: %v does not say %q", err, want)
 		}
@@ -234,7 +234,7 @@ func TestFullDisk(t *testing.T) {
 	// And when that is used up, too, the node stops.
 	hog(t, disk)
 	err = n.ends(hang)
-	if err == nil || !strings.Contains(err.Error(), "the disk is full: free or add disk space") || strings.Contains(err.Error(), "\n") {
+	if err == nil || !strings.Contains(err.Error(), "the disk is full: free up or add disk space") || strings.Contains(err.Error(), "\n") {
 		t.Fatalf("Run on a disk without a byte left = %v, want one line that says so", err)
 	}
 	for _, name := range []string{"hog", "hog2"} {

@@ -29,7 +29,7 @@ func TestLogin(t *testing.T) {
 		if _, path, body := open("GET", root+wanted); !strings.HasPrefix(path, "/ui/login?") || !strings.Contains(body, "/ui/login/provider?next=%2fui%2fpackages%3fproduct%3da%2526b") {
 			t.Errorf("page without a login leads to %s, want the login with a link to the provider:\n%s", path, body)
 		}
-		if _, path, body := open("GET", login); !strings.HasPrefix(path, "/ui/login/callback") || !strings.Contains(body, "No rule for logins from") {
+		if _, path, body := open("GET", login); !strings.HasPrefix(path, "/ui/login/callback") || !strings.Contains(body, "No trust rule for logins from") {
 			t.Errorf("login without a rule leads to %s:\n%s", path, body)
 		}
 		if _, err := n.AddJobRule(t.Context(), api.JobRule{Issuer: issuer.URL, Audience: oidctest.Client, Claims: map[string]string{"groups": "developers"}, Role: catalog.RoleReader}); err != nil {
@@ -41,7 +41,7 @@ func TestLogin(t *testing.T) {
 		if status, path, _ := open("GET", root+"/ui/login/provider?next=/ui/find%3Ffile="+strings.Repeat("a", 7000)); status != 200 || path != "/ui/" {
 			t.Errorf("login for an address that no cookie has room for = %d, leads to %.100s, want the first page", status, path)
 		}
-		if status, _, body := open("POST", root+"/ui/cluster/alarms/clear"); status != 403 || !strings.Contains(body, "this request needs the role operator") {
+		if status, _, body := open("POST", root+"/ui/cluster/alarms/clear"); status != 403 || !strings.Contains(body, "this request requires the operator role") {
 			t.Errorf("a reader clears alarms: %d, want 403:\n%s", status, body)
 		}
 		if _, path, _ := open("GET", root+"/ui/login/callback?state=x&code=y"); !strings.HasPrefix(path, "/ui/login/callback") {
@@ -91,7 +91,7 @@ func TestLoginProviders(t *testing.T) {
 				"userinfo is too large", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["name"] = strings.Repeat("a", 1<<20) }),
 				"groups=developers", false, "too large",
 			},
-			{"userinfo of another person", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["sub"] = "8" }), "groups=developers", false, "does not match the ID token's subject"},
+			{"userinfo of another person", change(oidctest.GitLab(), func(p *oidctest.Provider) { p.UserInfo["sub"] = "8" }), "groups=developers", false, "does not match the ID token"},
 		} {
 			issuer.ActAs(tt.provider)
 			var ids []string

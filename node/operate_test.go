@@ -401,7 +401,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 		t.Errorf("status = healthy %t, tolerates %d, %v, %v, want the planned absence as reason", st.Healthy, st.Tolerates, st.Reasons, err)
 	}
 	r, err := n.c.Check(ctx)
-	if got := results(r, "members"); err != nil || r.OK || len(got) != 1 || !strings.HasPrefix(got[0], "warning "+name+": dead, as planned") {
+	if got := results(r, "members"); err != nil || r.OK || len(got) != 1 || !strings.HasPrefix(got[0], "warning "+name+": dead, in maintenance") {
 		t.Errorf("check of members = %q, %v, want %s", got, err, name)
 	}
 	if got := results(r, "quorum"); len(got) != 1 || !strings.Contains(got[0], "if one more fails, nothing can be pushed") {

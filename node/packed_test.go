@@ -130,32 +130,32 @@ func testPackedRefused(t *testing.T, n *testNode) {
 		make func() (cab.Info, []byte)
 		want string
 	}{
-		{"other bytes", func() (cab.Info, []byte) { return packedAs(t, f.path, other) }, "raw SHA-256"},
-		{"a bomb", func() (cab.Info, []byte) { return packedAs(t, f.path, make([]byte, 64<<20)) }, "raw SHA-256"},
+		{"other bytes", func() (cab.Info, []byte) { return packedAs(t, f.path, other) }, "uncompressed data has SHA-256"},
+		{"a bomb", func() (cab.Info, []byte) { return packedAs(t, f.path, make([]byte, 64<<20)) }, "uncompressed data has SHA-256"},
 		{"another name", func() (cab.Info, []byte) { return packedAs(t, "other.sym", f.bytes) }, `"other.sym"`},
 		{"another packed hash", func() (cab.Info, []byte) {
 			i := info
 			i.PackedSHA256[0]++
 			return i, p
-		}, "packed SHA-256"},
+		}, ": compressed data has SHA-256"},
 		{"cut short", func() (cab.Info, []byte) {
 			i := info
 			i.PackedSize--
 			return i, p[:len(p)-1]
-		}, "its head says"},
+		}, "its header says"},
 		{"bytes behind", func() (cab.Info, []byte) {
 			i := info
 			i.PackedSize += 7
 			return i, append(bytes.Clone(p), 1, 2, 3, 4, 5, 6, 7)
-		}, "its head says"},
-		{"damaged in its head", func() (cab.Info, []byte) { return info, flipped(130) }, "checksum disagree"},
+		}, "its header says"},
+		{"damaged in its head", func() (cab.Info, []byte) { return info, flipped(130) }, "checksum mismatch"},
 		{"damaged in its middle", func() (cab.Info, []byte) { return info, flipped(len(p) / 2) }, "CRC32C"},
 		{"damaged at its end", func() (cab.Info, []byte) { return info, flipped(len(p) - 1) }, "CRC32C"},
 		{"raw bytes", func() (cab.Info, []byte) {
 			i := info
 			i.PackedSize = int64(len(f.bytes))
 			return i, f.bytes
-		}, "want a cabinet or a gzip member"},
+		}, "expected a CAB or gzip signature"},
 		{"gzip", func() (cab.Info, []byte) {
 			q := append([]byte{0x1f, 0x8b, 8, 0}, p[4:]...)
 			return info, q
@@ -165,7 +165,7 @@ func testPackedRefused(t *testing.T, n *testNode) {
 			i := info
 			i.PackedSize = int64(len(q))
 			return i, q
-		}, "need at most"},
+		}, "compresses to at most"},
 	} {
 		i, q := tt.make()
 		_, err := n.c.Send(t.Context(), sending(id, f, i), 0, bytes.NewReader(q))

@@ -71,7 +71,7 @@ func testSymbolicate(t *testing.T, nodes []*testNode) {
 		n.setMood("exit")
 	}
 	for _, n := range nodes {
-		n.symbolicates(crashes, "lib42.so.sym cannot be indexed: the process that reads it died")
+		n.symbolicates(crashes, "lib42.so.sym cannot be indexed: the indexing process died")
 	}
 	for _, n := range nodes {
 		n.setMood("")

@@ -143,7 +143,7 @@ func testOwnCertificate(t *testing.T, nodes []*testNode) {
 // testOtherNode expects an error if another member answers at the address of a member.
 func testOtherNode(t *testing.T, nodes []*testNode) {
 	_, err := nodes[0].peers.Status(t.Context(), peerapi.AddrOf(nodes[1].id.Node, nodes[2].peerAdvertised))
-	if err == nil || !strings.Contains(err.Error(), string(nodes[2].id.Node)+" answers") {
+	if err == nil || !strings.Contains(err.Error(), "found node "+string(nodes[2].id.Node)) {
 		t.Errorf("status of b at the address of c = %v, want an error that says who answers", err)
 	}
 	if st, err := nodes[0].peers.Status(t.Context(), nodes[1].addr()); err != nil || st.ID != nodes[1].id.Node {

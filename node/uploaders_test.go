@@ -130,13 +130,13 @@ func (u *uploader) testNuGet() {
 	push("index.json", u.token, pack("App", good), 201, "of App 1.2.3: good")
 	push("package", u.token, pack("App", damaged(breakpad(92, 200))), 400, "400 package ", "failed: SYM-RECORD\nwarnings: error SYM-RECORD: App.1.2.3.nupkg/lib92.so.sym: ")
 	push("package", u.token, pack("App"), 201, "warnings: nothing was stored")
-	push("symbols", u.token, pack("App"), 400, "400 the upload has no symbol file")
-	push("package", u.token, pack("Other", good), 403, `not for "Other"`)
+	push("symbols", u.token, pack("App"), 400, "400 the upload contains no symbol file")
+	push("package", u.token, pack("Other", good), 403, `cannot access "Other"`)
 	push("package", u.token, pack("Other"), 403)
 	push("package", "key of a feed", pack("App", breakpad(93, 1<<20)), 401, "401 this request needs a token: pass", "--api-key")
 	push("package", u.token, archiveOf(u.t, good), 400, "400 the package has no .nuspec")
-	push("package", u.token, pack("App", good)[:200], 400, "400 the package cannot be read")
-	push("package", u.token, nil, 400, "400 the package cannot be read")
+	push("package", u.token, pack("App", good)[:200], 400, "400 cannot read the package")
+	push("package", u.token, nil, 400, "400 cannot read the package")
 }
 
 func (u *uploader) testBreakpadV1() {
@@ -154,9 +154,9 @@ func (u *uploader) testBreakpadV1() {
 	post("App", 422, "error SYM-RECORD", content{"symbol_file", damaged(breakpad(95, 200)).bytes})
 	post("App", 422, "app.sym", content{"debug_file", []byte("app.pdb")}, content{"symbol_file", []byte("<html></html>")})
 	post("App", 400, "GEN-EMPTY", content{"symbol_file", nil})
-	post("App", 400, "no part symbol_file", content{"version", []byte("1")})
+	post("App", 400, "symbol_file is missing", content{"version", []byte("1")})
 	post("App", 400, "MODULE record", file, content{"debug_identifier", []byte(strings.Repeat("A", 33))})
-	post("Other", 403, "not for 'Other'", file)
+	post("Other", 403, "cannot access 'Other'", file)
 	post(u.token, 400, "no product", file)
 }
 
@@ -178,7 +178,7 @@ var completion = []byte(`{ symbol_id: {debug_file: "lib.so" }, symbol_upload_typ
 func (u *uploader) testBreakpadV2() {
 	good := breakpad(96, 100_000)
 	u.send("GET", breakpadV2+"symbols/lib.so/AB0:checkStatus?key="+u.token, nil, nil, 200, `"status": "MISSING"`)
-	u.send("POST", breakpadV2+"uploads:create", nil, nil, 401, "with -k")
+	u.send("POST", breakpadV2+"uploads:create", nil, nil, 401, "use -k")
 	u.send("POST", "/api/breakpad/Other/v1/uploads:create?key="+u.token, nil, nil, 403)
 
 	put, complete := u.create()
@@ -188,7 +188,7 @@ func (u *uploader) testBreakpadV2() {
 	u.send("PUT", strings.Replace(put, "App", "Other", 1), nil, good.bytes, 404)
 	u.send("PUT", put, http.Header{"Content-Encoding": {"deflate"}}, good.bytes, 400, "Content-Encoding")
 	u.send("PUT", put, http.Header{"Content-Encoding": {"br"}}, good.bytes, 415)
-	u.send("POST", complete, nil, completion, 409, "its file was not sent")
+	u.send("POST", complete, nil, completion, 409, "the file was never uploaded")
 	u.send("PUT", put, nil, damaged(good).bytes, 200)
 	u.sent--                  // the same node replaces the file
 	var deflated bytes.Buffer // as symupload.exe sends it. Source: Breakpad, src/common/windows/http_upload.cc

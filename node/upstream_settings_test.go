@@ -36,7 +36,7 @@ func TestUpstreamsForOperators(t *testing.T) {
 				}
 			}
 		}
-		finds(offered.lookup(), api.AnswerNeverSeen, "upstream vendor is asked at the next request")
+		finds(offered.lookup(), api.AnswerNeverSeen, "upstream vendor will be queried the next time")
 		v.wantRequests("lib", 0)
 
 		for path, passes := range map[string]bool{"": true, own.lookup(): true, offered.lookup(): true, absent.lookup(): false, private: false} {
@@ -50,7 +50,7 @@ func TestUpstreamsForOperators(t *testing.T) {
 		finds(own.lookup(), api.AnswerServed, "served from package")
 		finds(offered.lookup(), api.AnswerUpstream, "served by upstream vendor")
 		finds(absent.lookup(), api.AnswerNeverSeen, "upstream vendor does not have it")
-		finds(private, api.AnswerNeverSeen, "upstream vendor is not asked: private name")
+		finds(private, api.AnswerNeverSeen, "upstream vendor is not queried: private name")
 		v.wantRequests("lib1", 0)
 		if got, err := nodes[2].ListMissing(ctx, api.MissingQuery{}); err != nil || got.Total != 2 || len(got.Missing) != 2 {
 			t.Errorf("missing = %+v, %v, want two symbols, and not the symbol of the upstream", got, err)
@@ -62,7 +62,7 @@ func TestUpstreamsForOperators(t *testing.T) {
 		v.handle("", hangs)
 		late := breakpad(4, 100).lookup()
 		n.misses(late)
-		finds(late, api.AnswerNeverSeen, "upstream vendor is down: no answer")
+		finds(late, api.AnswerNeverSeen, "upstream vendor is down: no response")
 		finds(offered.lookup(), api.AnswerUpstream, "served by upstream vendor")
 		pages.want("/ui/cluster", nil, "The cluster is healthy", "Upstream vendor is down on")
 		if got, err := settings.TestUpstreams(ctx, api.TestUpstreamsRequest{}); err != nil || got.Passed {

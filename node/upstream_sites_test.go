@@ -91,9 +91,9 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 			}
 			checkReaders(othersGetFiles)
 		}
-		id := purge(asPusher(t.Context(), "app", "tools"), "first", "can still get")
+		id := purge(asPusher(t.Context(), "app", "tools"), "first", "can still download")
 		check(id, true)
-		id = purge(asPusher(t.Context(), "app"), "narrower token", "can still get")
+		id = purge(asPusher(t.Context(), "app"), "narrower token", "can still download")
 		check(id, true)
 		id = purge(t.Context(), "operator", "all readers")
 		check(id, false)

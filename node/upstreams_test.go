@@ -225,7 +225,7 @@ func testUpstreamMisses(t *testing.T, nodes []*testNode) {
 	}
 
 	nodes[0].misses(f.lookup())
-	nodes[1].explains(f.lookup(), upstream.Failed, "is the file for lib104.so")
+	nodes[1].explains(f.lookup(), upstream.Failed, "contains the file for lib104.so")
 	if st := v.state(); st.Health != upstream.HealthFailing || !strings.Contains(st.Reason, f.path) || len(st.Nodes) != 1 {
 		t.Errorf("state after a wrong file = %+v, want failing on one node", st)
 	}
@@ -310,7 +310,7 @@ func testHangingUpstream(t *testing.T, nodes []*testNode) {
 			t.Errorf("miss %d after the first wait took %v", i, took)
 		}
 	}
-	nodes[2].explains(absent.lookup(), upstream.Down, "no answer for 2m")
+	nodes[2].explains(absent.lookup(), upstream.Down, "no response for 2m")
 	_, err := nodes[2].c.Symbol(t.Context(), "GET", absent.lookup()[1:], nil) //nolint:bodyclose // a miss has no body
 	if !errors.Is(err, catalog.ErrNotFound) || !errors.Is(err, api.ErrUpstreamDown) {
 		t.Errorf("Symbol = %v, want a miss that names the upstream", err)

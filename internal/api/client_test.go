@@ -106,12 +106,12 @@ func TestWrongServer(t *testing.T) {
 		{raw("HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\n{\"status\":\"ok\"}"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 204 No Content\r\n\r\n"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n{"), catalog.ErrUnavailable, "response is truncated"},
-		{raw(""), catalog.ErrUnavailable, "no answer"},
+		{raw(""), catalog.ErrUnavailable, "no response"},
 		{raw("HT"), catalog.ErrUnavailable, ""},
 		{raw("HTTP/1.1 20"), catalog.ErrUnavailable, ""},
 		{raw("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"), api.ErrRefused, "add the username and password to --server"},
 		{raw("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n"), nil, "returned 413 Too Large: a reverse proxy limits the upload size"},
-		{raw("HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"), catalog.ErrUnavailable, "/api/v1/cluster: answered 502 Bad Gateway"},
+		{raw("HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"), catalog.ErrUnavailable, "/api/v1/cluster: returned 502 Bad Gateway"},
 	} {
 		c, err := api.NewClient(tt.url)
 		if err != nil {

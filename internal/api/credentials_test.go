@@ -70,8 +70,8 @@ func TestUseToken(t *testing.T) {
 		{"http://bot:s3cret@symbols:8480", good, "use https://symbols:8480"},
 		{"http://127.0.0.1.example.org", good, "only sent over HTTPS"},
 		{"https://symbols", good[:30], "copied the whole token"},
-		{"https://symbols", access.NewSecret(access.Debugger), "for debuggers"},
-		{"https://symbols", "", "begins"},
+		{"https://symbols", access.NewSecret(access.Debugger), "a debugger token"},
+		{"https://symbols", "", "must start with"},
 	} {
 		c, err := api.NewClient(tt.url)
 		if err != nil {

@@ -108,7 +108,7 @@ func TestUpstreamValidate(t *testing.T) {
 		{func(u *upstream) { u.Name = "https://me:hunter2@host" }, "upstream name"},
 		{func(u *upstream) { u.URL = "https://me:hunter2@host" }, "--secret"},
 		{func(u *upstream) { u.URL = "https://host/?key=hunter2" }, "without a query"},
-		{func(u *upstream) { u.URL = "https://host//a" }, "wanted a URL"},
+		{func(u *upstream) { u.URL = "https://host//a" }, "expected a URL"},
 		{func(u *upstream) { u.Proxy = "http://me:hunter2@proxy" }, "--proxy-secret"},
 		{func(u *upstream) { u.Secret = "me:hunter2" }, "not its value"},
 		{func(u *upstream) { u.ProxySecret = "proxy" }, "requires --proxy"},

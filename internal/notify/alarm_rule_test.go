@@ -150,7 +150,7 @@ func TestAlarmCard(t *testing.T) {
 		`{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":"ALARM disk-full on n1","weight":"bolder","color":"attention"}]},` +
 		`{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":"/srv/_data_ is full"}]},` +
 		`{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":"symkeep cluster status --server https://sym","fontType":"monospace"}]}],` +
-		`"actions":[{"type":"Action.OpenUrl","title":"Show the cluster","url":"https://sym/ui/cluster"}]}}]}`
+		`"actions":[{"type":"Action.OpenUrl","title":"View cluster","url":"https://sym/ui/cluster"}]}}]}`
 	simulate(t, alarmHook(catalog.FormatTeams), accept, func(w *world) {
 		w.raise(catalog.AlarmDiskFull, "/srv/_data_ is full")
 		if calls := w.pass(time.Minute); len(calls) != 1 || calls[0].body != want {

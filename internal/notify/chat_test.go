@@ -21,7 +21,7 @@ func TestFormats(t *testing.T) {
 		catalog.FormatTeams: `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive","content":{` +
 			`"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.2",` +
 			`"body":[{"type":"TextBlock","text":"good: app 1","weight":"bolder","wrap":true}],` +
-			`"actions":[{"type":"Action.OpenUrl","title":"Show the package","url":"` + link + `"}]}}]}`,
+			`"actions":[{"type":"Action.OpenUrl","title":"View package","url":"` + link + `"}]}}]}`,
 	} {
 		rule := hook("chat", "https://chat.example/?sig={secret}")
 		rule.Format = format

@@ -27,7 +27,7 @@ func TestRedirects(t *testing.T) {
 		{"http://api.example", 308, "https://api.example/repositories/42", ""},
 		{"https://api.example", 307, "http://api.example/" + token, "not following the redirect to http://api.example:"},
 		{"https://api.example", 307, "https://api.example:8443/", "not following the redirect to https://api.example:8443"},
-		{"https://api.example", 307, "//www.api.example/", "a redirect to https://www.api.example is not followed"},
+		{"https://api.example", 307, "//www.api.example/", "not following the redirect to https://www.api.example"},
 		{"https://api.example", 307, "", "no valid target"},
 		{"https://api.example", 307, "/%zz" + token, "no valid target"},
 		{"https://api.example", 303, "/result", "303 See Other"},

@@ -97,7 +97,7 @@ func TestSendAdvice(t *testing.T) {
 		{&server{mail: "553 no"}, open, "mail set --from"},
 		{refusesLogin("LOGIN XOAUTH2", "550 5.7.30 Basic authentication is not supported for Client Submission."), login, "?client-id=ID&token-url=URL"},
 		{refusesLogin("XOAUTH2", ""), login, "?client-id=ID&token-url=URL"},
-		{refusesLogin("GSSAPI", ""), login, "wanted one of SCRAM-SHA-256 PLAIN"},
+		{refusesLogin("GSSAPI", ""), login, "expected one of SCRAM-SHA-256 PLAIN"},
 		{refusesLogin("PLAIN", ""), login + "&client-id=c&token-url=http://127.0.0.1:0", "but not XOAUTH2"},
 		{refusesLogin("LOGIN", "535 5.7.139 Authentication unsuccessful, SmtpClientAuthentication is disabled for the Tenant."), login, "Set-CASMailbox bot"},
 		{refusesLogin("PLAIN", "534 5.7.9 Application-specific password required. - gsmtp"), login, "an app password"},

@@ -230,7 +230,8 @@ func TestWorkerAlarmsAboutLogin(t *testing.T) {
 		<-o.changed
 		<-o.changed
 		stop()
-		if len(o.pending()) != 1 || len(o.alarms) < 2 || o.alarms[0] != o.alarms[1] || !strings.HasPrefix(o.alarms[0], "mail-refused the login") {
+		if len(o.pending()) != 1 || len(o.alarms) < 2 || o.alarms[0] != o.alarms[1] || !strings.HasPrefix(o.alarms[0], "mail-refused ") ||
+			!strings.Contains(o.alarms[0], "rejected the login") {
 			t.Errorf("options %q: pending %d, alarms %q, want a waiting mail and one text about the login", options, o.pending(), o.alarms)
 		}
 		if strings.Contains(log.String(), "hunter2") {

@@ -93,7 +93,7 @@ func TestLoad(t *testing.T) {
 		{"file of an OAuth client", "smtp://bot@h", write("web", `{"web":{"client_secret":"hunter2"}}`), "service_account"},
 		{"key is damaged", "smtp://bot@h", write("bad", `{"type":"service_account","client_email":"a@b","token_uri":"https://t","private_key":"hunter2"}`), "private_key"},
 		{"no ca", "smtp://h?ca=" + filepath.Join(dir, "none"), "", "no such file"},
-		{"ca is no certificate", "smtp://h?ca=" + pw, "", "no certificate"},
+		{"ca is no certificate", "smtp://h?ca=" + pw, "", "no CA certificate"},
 	} {
 		r, err := notify.ParseURL(tt.url)
 		if err != nil {

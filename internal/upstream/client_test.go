@@ -71,7 +71,7 @@ func TestStatus(t *testing.T) {
 		{plain: 203, cabinet: 203, want: "check the upstream's secret"},
 		{plain: 400, cabinet: 400, want: "--needs-checksum"},
 		{plain: 404, cabinet: 400, want: upstream.ErrMiss.Error()},
-		{plain: 204, cabinet: 404, want: "wanted 200 or 404"},
+		{plain: 204, cabinet: 404, want: "expected 200 or 404"},
 		{plain: 302, want: "Location"},
 		{plain: 503, cabinet: 200, want: "status 503", outage: true},
 		{plain: 404, cabinet: 429, want: "status 429", outage: true},
@@ -227,7 +227,7 @@ func TestRedirects(t *testing.T) {
 			dials = append(dials, tt.to) // the checked address, and not the name
 		}
 		got, _ := get(t, u, upstream.Environment{Dial: n.dial, Resolve: n.resolve, Secret: secrets}, pdbPath, "")
-		if (got == "file") != tt.followed || !tt.followed && !strings.Contains(got, "refused") || fmt.Sprint(n.dialed) != fmt.Sprint(dials) {
+		if (got == "file") != tt.followed || !tt.followed && !strings.Contains(got, "rejected") || fmt.Sprint(n.dialed) != fmt.Sprint(dials) {
 			t.Errorf("%+v: Get = %q after connections to %v, want %v", tt, got, n.dialed, dials)
 		}
 	}

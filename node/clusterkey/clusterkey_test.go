@@ -85,7 +85,7 @@ func open(t *testing.T, c clusterkey.Config, member bool) (secure bool, log stri
 // TestMember expects that flags do not change the key of a node that has been in a cluster.
 func TestMember(t *testing.T) {
 	c := clusterkey.Config{DataDir: t.TempDir(), PeerAddr: "127.0.0.1:1", GossipAddr: "127.0.0.1:2", File: newKeyFile(t, "", "")}
-	if secure, log := open(t, c, true); secure || !strings.Contains(log, "are ignored") {
+	if secure, log := open(t, c, true); secure || !strings.Contains(log, "ignoring --secure and --cluster-key-file") {
 		t.Errorf("a member without a key and --cluster-key-file: with a key %t, want false; the log: %s", secure, log)
 	}
 	c.PeerAddr = "0.0.0.0:1"

@@ -69,8 +69,8 @@ func TestCheckSpace(t *testing.T) {
 	}{
 		{700, ""},
 		{810, ""},
-		{890, "is at level no-rebalance (89 % of 1000 bytes)"},
-		{895, "is at level no-rebalance (89 % of 1000 bytes)"}, // the same text
+		{890, "is at level no-rebalance (89% of 1000 bytes)"},
+		{895, "is at level no-rebalance (89% of 1000 bytes)"}, // the same text
 		{990, "level read-only"},
 		{965, "level read-only"},
 		{930, "level no-ingest"},

@@ -74,7 +74,7 @@ func TestFindAnswers(t *testing.T) {
 	s := newShelf(t, raftfsm.MinFeature)
 	k := pdbKey("app.pdb", 1)
 	broken := []catalog.Finding{{Code: "PDB-TRUNC", Severity: catalog.Error, Message: "cut at 7"}, {Code: "PDB-DIR", Severity: catalog.Error, Message: "bad"}}
-	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the files of the build")
+	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the build that produced")
 
 	failed := s.CommitValidated("bin/app.pdb", broken, k)
 	got := s.want(pathTo(k), api.AnswerFailed, "PDB-TRUNC: cut at 7; and 1 more", "symkeep package show "+string(failed))
@@ -117,7 +117,7 @@ func TestFindPurged(t *testing.T) {
 	s.Apply(raftfsm.Sweep{Limit: 1})
 	s.want(pathTo(k), api.AnswerDeleted, "deleted by eve", "push the files again")
 	s.Apply(raftfsm.Sweep{Limit: 100})
-	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the files")
+	s.want(pathTo(k), api.AnswerNeverSeen, "for 14 days", "push the build")
 }
 
 // TestFindWaiting expects that files in packages without a verdict are found by name, because their keys are not known yet.
@@ -163,7 +163,7 @@ func TestFindNear(t *testing.T) {
 	}{
 		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "come from different linker runs"},
 		{pdbKey("renamed.pdb", 2), api.OtherName, pdbKey("app.pdb", 2), "was renamed"},
-		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "another build"},
+		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "a different build"},
 		{symid.PDBKey("bad.pdb", symid.DebugID{Age: 3}), api.OtherID, symid.PDBKey("bad.pdb", other), "package show " + string(failed)},
 		{symid.BreakpadKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "dump_syms"},
 		{symid.BreakpadKey("prog", fromELF), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "dump_syms"},
@@ -176,7 +176,7 @@ func TestFindNear(t *testing.T) {
 		{pdbKey("zipped.pdb", 9), api.OtherForm, symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}), "push the uncompressed PDB as well"},
 		{symid.PEKey("b.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherName, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "renamed"},
 	} {
-		got := s.want(pathTo(tt.key), api.AnswerNeverSeen, "nearest: "+pathTo(tt.near), tt.next)
+		got := s.want(pathTo(tt.key), api.AnswerNeverSeen, "closest match: "+pathTo(tt.near), tt.next)
 		if len(got.Near) == 0 || got.Near[0].Relation != tt.relation || got.Near[0].Key != pathTo(tt.near) {
 			t.Errorf("find %s: near = %+v, want %s %s first", pathTo(tt.key), got.Near, tt.relation, pathTo(tt.near))
 		}
@@ -217,7 +217,7 @@ func TestFindWithoutPDB(t *testing.T) {
 	} {
 		s := newShelf(t, raftfsm.MinFeature)
 		image, pdb := s.commitImage("app.exe", record), pdbKey("My Core.pdb", age)
-		const note = "app.exe is here (app 1), but My Core.pdb is not"
+		const note = "app.exe was pushed (app 1), but My Core.pdb was not"
 		if got := s.find(guid.String(), ""); got.Text != note {
 			t.Errorf("find of the GUID = %q, want %q", got.Text, note)
 		}
@@ -249,7 +249,7 @@ func TestFindBare(t *testing.T) {
 	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
 	s.want(guid.String(), api.AnswerServed, "served", "")
 	s.want(strings.ToLower(guid.String())+"2", api.AnswerServed, "served", "")
-	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "nearest: "+pathTo(pdbKey("app.pdb", 2)), "different linker runs")
+	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "closest match: "+pathTo(pdbKey("app.pdb", 2)), "different linker runs")
 	if len(got.Near) != 1 || got.Near[0].Relation != api.OtherAge {
 		t.Errorf("near = %+v, want the other age", got.Near)
 	}

@@ -60,7 +60,7 @@ func TestCheck(t *testing.T) {
 		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : feature level on n-b is 1, but other members support up to 2"},
 		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members support feature level 2, but the cluster uses 1"},
 		{"disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "warn", Share: 0.83} }, "disk warning n-a: 83% full"},
-		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: refuses pushes"},
+		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: rejects pushes"},
 		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 replicas, but only 3 members can store them"},
 		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights range from 5 to 100"},
 		{"zones", func(in *inspection) {
@@ -88,19 +88,19 @@ func TestCheck(t *testing.T) {
 				in.views[i].status.Contents = []peerapi.CatalogHash{{Index: 9, Hash: fmt.Sprint("digest ", i/2), Content: true}}
 			}
 		}, "catalog error : differ at log index 9"},
-		{"no recipient", func(in *inspection) { in.settings.MailTo = nil }, "mail warning : nobody gets mail about alarms"},
+		{"no recipient", func(in *inspection) { in.settings.MailTo = nil }, "mail warning : no one is notified about alarms"},
 		{"no relay", func(in *inspection) { in.cannotNotify = "no relay" }, "mail warning : not configured to send"},
 		{"useless limit of a rule", func(in *inspection) {
 			in.rules = map[string]catalog.JobRule{"r": {Grant: catalog.Grant{Role: catalog.RoleReader, Products: []string{"shop"}}}}
 		}, "tokens warning : rule r: "},
-		{"no backup", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{} }, "backup warning : no backup is known"},
-		{"backup without blobs", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{Begun: in.now} }, "backup warning : no backup has reported that it has all blobs"},
+		{"no backup", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{} }, "backup warning : no backup has been recorded"},
+		{"backup without blobs", func(in *inspection) { in.status.FolderBackup = api.FolderBackup{Begun: in.now} }, "backup warning : no backup is confirmed to include all blobs"},
 		{"old backup", func(in *inspection) { in.now = in.now.Add(9 * 24 * time.Hour) }, "backup warning : was saved 9d"},
 		{"new mail", func(in *inspection) { in.mail = []catalog.Notice{{At: in.now}} }, ""},
 		{"mail refused", func(in *inspection) {
 			in.status.MailQueue, in.mail = 4, []catalog.Notice{{At: in.now.Add(-time.Minute), Error: "451"}}
-		}, "mail warning : 4 mails wait, the oldest for 1m0s: 451"},
-		{"mail never tried", func(in *inspection) { in.status.MailQueue, in.mail = 4, []catalog.Notice{{At: in.now.Add(-time.Hour)}} }, "mail warning : 4 mails wait, the oldest for 1h0m0s"},
+		}, "mail warning : 4 notifications queued, the oldest for 1m0s: 451"},
+		{"mail never tried", func(in *inspection) { in.status.MailQueue, in.mail = 4, []catalog.Notice{{At: in.now.Add(-time.Hour)}} }, "mail warning : 4 notifications queued, the oldest for 1h0m0s"},
 		{"alarm", func(in *inspection) {
 			in.status.Alarms = []catalog.Alarm{{Node: "b", Code: catalog.AlarmBitRot, Text: "x"}}
 		}, "alarms warning n-b: bit-rot: x"},
@@ -154,17 +154,17 @@ func TestCheckAdvice(t *testing.T) {
 	}{
 		{"dead", dead, "`symkeep cluster remove n-b`", ""},
 		{"dead, or cut off", dead, "check the network if it is already running", ""},
-		{"dead without a leader", func(in *inspection) { dead(in); in.status.Leader = "" }, "when the cluster has a leader", "cluster remove"},
+		{"dead without a leader", func(in *inspection) { dead(in); in.status.Leader = "" }, "once the cluster has a leader", "cluster remove"},
 		{"peer port shut", func(in *inspection) { unheard(in, portPeer) }, "allow", "start it"},
-		{"copies to come", lacks("ok", 500), "wait;", "too full"},
-		{"copies that do not fit", lacks("warn", 870), "the disk on n-c is too full: add disk space or another node", "wait;"},
-		{"copies that are missed and fit", func(in *inspection) { lacks("warn", 860)(in); in.status.Under = 7 }, "wait;", "too full"},
-		{"copies for a full disk", lacks("no-ingest", 930), "the disk of n-c is too full", "wait;"},
+		{"copies to come", lacks("ok", 500), "wait for replication", "too full"},
+		{"copies that do not fit", lacks("warn", 870), "the disk on n-c is too full: add disk space or another node", "wait for replication"},
+		{"copies that are missed and fit", func(in *inspection) { lacks("warn", 860)(in); in.status.Under = 7 }, "wait for replication", "too full"},
+		{"copies for a full disk", lacks("no-ingest", 930), "the disk on n-c is too full", "wait for replication"},
 		{"full disk, as many nodes as copies", func(in *inspection) { in.views[0].status.Disk.Level = "no-ingest" }, "another node", "weight"},
 		{"full disk, more nodes", func(in *inspection) { in.views[0].status.Disk.Level, in.settings.Replicas = "no-ingest", 2 }, "reduce the node's weight", ""},
 		{"alarm", alarm("b", catalog.AlarmBitRot), "alarms clear", ""},
-		{"alarm that passes", alarm("b", catalog.AlarmDiskFull), "ends by itself", "alarms clear"},
-		{"alarm of a clock", alarm("b", catalog.AlarmClock), "ends by itself", "alarms clear"},
+		{"alarm that passes", alarm("b", catalog.AlarmDiskFull), "clears automatically", "alarms clear"},
+		{"alarm of a clock", alarm("b", catalog.AlarmClock), "clears automatically", "alarms clear"},
 		{"alarm of a removed node", alarm("gone", catalog.AlarmDiskFull), "alarms clear", ""},
 	} {
 		in := wellInspection()

@@ -26,10 +26,10 @@ func TestSecrets(t *testing.T) {
 		last = "1"
 	}
 	for _, tt := range []struct{ text, want string }{
-		{"", "begins"},
-		{"ghp_" + s[4:], "begins"},
-		{s[:20], "copy all"},
-		{s + "x", "copy all"},
+		{"", "must start with"},
+		{"ghp_" + s[4:], "must start with"},
+		{s[:20], "copied the whole token"},
+		{s + "x", "copied the whole token"},
 		{s[:len(s)-1] + last, "checksum"},
 		{s[:10] + "-" + s[11:], "checksum"},
 		{"skd_" + s[4:], "checksum"},

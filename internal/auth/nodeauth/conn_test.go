@@ -111,8 +111,8 @@ func TestMeeting(t *testing.T) {
 		{name: "other key", from: two, to: one, fromCluster: cluster, dialSays: "--cluster-key-file", acceptOf: "--cluster-key-file"},
 		{name: "no key", from: plain, to: one, fromCluster: cluster, acceptOf: "--cluster-key-file"},
 		{name: "key where there is none", from: one, to: plain, fromCluster: cluster, dialSays: "cluster secure", acceptOf: "this node has none"},
-		{name: "other node", from: one, to: one, fromCluster: cluster, expect: nodeA, dialSays: "wanted node " + nodeA, acceptOf: "expects another node"},
-		{name: "other cluster", from: one, to: one, fromCluster: other, dialSays: "of cluster " + cluster, acceptOf: "refuses"},
+		{name: "other node", from: one, to: one, fromCluster: cluster, expect: nodeA, dialSays: "expected node " + nodeA, acceptOf: "expects another node"},
+		{name: "other cluster", from: one, to: one, fromCluster: other, dialSays: "belongs to cluster " + cluster, acceptOf: "rejected"},
 	} {
 		a, b := member(t, nodeA, tt.fromCluster, tt.from), member(t, nodeB, cluster, tt.to)
 		m := meet(t, a, b, tt.expect)

@@ -60,7 +60,7 @@ func TestSave(t *testing.T) {
 	newer[7]++
 	damaged := bytes.Clone(whole)
 	damaged[len(whole)/2] ^= 1
-	for cause, content := range map[string][]byte{"another version": newer, "damaged": damaged, "wanted": whole[:5], "bytes": make([]byte, misses.MaxFileBytes+1)} {
+	for cause, content := range map[string][]byte{"different symkeep version": newer, "corrupt": damaged, "expected": whole[:5], "bytes": make([]byte, misses.MaxFileBytes+1)} {
 		log.Reset()
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)

@@ -81,12 +81,12 @@ func TestReportsGaps(t *testing.T) {
 	}{
 		{"aux.pdb", "the name is not valid on Windows", n.pack("x", "x")},
 		{"lost.pdb", "fetch:", catalog.Digest{1}},
-		{"game.pdb", "the disk is too full", large},
+		{"game.pdb", "not enough disk space", large},
 	} {
 		id, k := packageAt(i+1), pdb(tt.name, i)
 		n.publish(id, tt.blob, k)
 		s.Changed(id)
-		await("lacks " + tt.name + "/" + k.StoreID() + " (" + tt.reason)
+		await("is missing " + tt.name + "/" + k.StoreID() + " (" + tt.reason)
 		if tt.blob == large {
 			excess.Store(-1 << 30)
 		} else {

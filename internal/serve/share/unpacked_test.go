@@ -91,7 +91,7 @@ func TestUnpacked(t *testing.T) {
 			t.Errorf("%s = %q, want %q", name, text, want[name])
 		}
 	}
-	if _, err := share.Open(n.config(), n.deps()); err == nil || !strings.Contains(err.Error(), "version 2, wanted 1") {
+	if _, err := share.Open(n.config(), n.deps()); err == nil || !strings.Contains(err.Error(), "version 2, expected 1") {
 		t.Errorf("a tree of cabinets in the same directory: %v, want an error", err)
 	}
 }

@@ -49,7 +49,7 @@ func TestCrashLimits(t *testing.T) {
 			t.Errorf("%s: %.400s with %v of processor time, want a refusal with %q within 5 s and 200 MiB", name, answer, cost.processor, want)
 		}
 	}
-	refuse("crash: declared size", crashRoute, "at most 67108864", "x", declared(api.MaxCrashBody+1)...)
+	refuse("crash: declared size", crashRoute, "the limit is 67108864", "x", declared(api.MaxCrashBody+1)...)
 	refuse("crash: size", crashRoute, "at most 67108864", strings.Repeat(" ", api.MaxCrashBody+1), chunked)
 	refuse("crash: threads", crashRoute, "threads: found", crashJSON("", copies(api.MaxCrashThreads+1, `{"registers":{`+numbered(17, `"r%d":"0x1"`)+`}}`)))
 	refuse("crash: modules", crashRoute, "modules: found", crashJSON(modulesJSON(api.MaxCrashModules+1), "{}"))

@@ -46,7 +46,7 @@ func TestParsePolicy(t *testing.T) {
 		{[]string{"PDB-FASTLNK"}, []string{""}, "", `unknown finding code "PDB-FASTLNK"`},
 		{[]string{"GEN-CONFLICT", "PDB-INFO"}, nil, "", "PDB-INFO cannot be allowed: debuggers cannot request a file that has no ID"},
 		{nil, []string{"GEN-MORE"}, "", `unknown finding code "GEN-MORE"`},
-		{[]string{"PDB-AGE"}, []string{"PDB-AGE"}, "", "PDB-AGE is allowed and denied"},
+		{[]string{"PDB-AGE"}, []string{"PDB-AGE"}, "", "PDB-AGE cannot be both allowed and denied"},
 	} {
 		p, err := validate.ParsePolicy(tt.allow, tt.deny)
 		if tt.bad == "" {

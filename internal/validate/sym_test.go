@@ -231,7 +231,7 @@ func utf16(order binary.AppendByteOrder, text string) string {
 func TestConvertedSymText(t *testing.T) {
 	for text, want := range map[string]string{
 		utf16(binary.LittleEndian, "\ufeffMODULE Linux x86_64 0 a\nFUNC 1\n"): "app.sym: the file is encoded as UTF-16, expected UTF-8",
-		"\ufeffMODULE Linux x86_64 0 a\nFUNC 1\n":                             "app.sym: the text is UTF-8 with a byte order mark, wanted",
+		"\ufeffMODULE Linux x86_64 0 a\nFUNC 1\n":                             "app.sym: the file is encoded as UTF-8 with a byte order mark, expected",
 	} {
 		found := check(t, file("app.sym", []byte(text))).Files[0].Findings
 		if len(found) != 1 || !strings.HasPrefix(found[0].Message, want) || strings.Contains(found[0].Message, "malformed") {

@@ -107,7 +107,7 @@ func TestTraceOfOtherBuild(t *testing.T) {
 	for _, frame := range []string{"F() in Shop.dll:token 0x6000fff+0x0", "F() in Shop.dll:token 0x2000007+0x0", "F() in Shop.dll:token 0x6000007+0x20000000",
 		"F()+MoveNext() in Shop.dll:token 0x6000001+0x0", "F()+<>m__Finally4() in Shop.dll:token 0x6000008+0x0"} {
 		s := shopStacks(t, readTrace(t, []byte("   at "+frame)))
-		if f := s.Threads[0].Frames[0]; f.Line != 0 || !strings.Contains(f.Problem, "another build") || s.Certain {
+		if f := s.Threads[0].Frames[0]; f.Line != 0 || !strings.Contains(f.Problem, "a different build") || s.Certain {
 			t.Errorf("%s = %+v, want no line and a problem", frame, f)
 		}
 	}

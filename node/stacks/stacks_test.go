@@ -215,8 +215,8 @@ func TestFramesThatCountFromFunctions(t *testing.T) {
 	}{
 		{api.CrashFrame{Module: windows, Symbol: "overload", Offset: 0x10}, "app+0x710 []"},
 		{api.CrashFrame{Module: windows, Symbol: "overload", Offset: 0x20, Return: true}, "app+0x720 []"},
-		{api.CrashFrame{Module: windows, Symbol: "overload", Offset: 0x10, Return: true}, "app!overload+0x10 [no line: 2 functions fit"},
-		{api.CrashFrame{Module: windows, Symbol: "call", Offset: 0x8}, "app!call+0x8 [no line: 2 functions fit"},
+		{api.CrashFrame{Module: windows, Symbol: "overload", Offset: 0x10, Return: true}, "app!overload+0x10 [no line: 2 functions match"},
+		{api.CrashFrame{Module: windows, Symbol: "call", Offset: 0x8}, "app!call+0x8 [no line: 2 functions match"},
 		{api.CrashFrame{Module: windows, Symbol: "call", Offset: 0x18}, "app+0x318 []"},
 		{api.CrashFrame{Module: windows, Symbol: "many"}, "app!many+0x0 [no line: too many"},
 		{api.CrashFrame{Module: windows, Symbol: "_main"}, "app!_main+0x0 [no line: this build has no function"},

@@ -75,10 +75,10 @@ func TestReadCrashNamesOtherFiles(t *testing.T) {
 		file, want string
 		noFrames   bool
 	}{
-		{"", "empty", true},
+		{"", "the file is empty", true},
 		{string(symfiletest.PE{}.Bytes()), "the file is a binary or symbol file", true},
-		{"PK\x05\x06" + strings.Repeat("\x00", 18), "an archive", true},
-		{"\x04\x22\x4d\x18\x64\x40", "compressed", false},
+		{"PK\x05\x06" + strings.Repeat("\x00", 18), "the file is an archive", true},
+		{"\x04\x22\x4d\x18\x64\x40", "the file is compressed", false},
 		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, expected 32 bytes: corrupt minidump: copy it again", false},
 		{coreWithoutNotes(), "the core dump is truncated or corrupt: note segment", false},
 		{"PAGEDU64\x0f\x00", "header at 0x0: found the end", false},

@@ -241,7 +241,7 @@ func TestKernelDumps(t *testing.T) {
 	}
 	good := blueScreen(1, 0, 0, 0, 0)
 	for want, dump := range map[string][]byte{
-		"another processor":   slices.Concat([]byte("PAGEDUMP"), good[8:]),
+		"unsupported CPU":     slices.Concat([]byte("PAGEDUMP"), good[8:]),
 		`C:\Windows\Minidump`: slices.Concat(good[:0xf98], []byte{6}, good[0xf99:]),
 		"list of drivers":     good[:len(good)-1],
 	} {

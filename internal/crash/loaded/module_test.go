@@ -44,8 +44,8 @@ func TestModuleKeys(t *testing.T) {
 		{"breakpad", symfiletest.PlatformLinux, symfiletest.MinidumpModule{Name: "/bin/app", Record: rsds(0, "app")}, "sym app/" + guid + "0/app.sym", ""},
 		{"macos", symfiletest.PlatformMacOS, symfiletest.MinidumpModule{Name: "/bin/crash", Record: rsds(0, "crash")},
 			"image crash/mach-uuid-" + strings.ToLower(guid) + "/crash debug _.dwarf/mach-uuid-sym-" + strings.ToLower(guid) + "/_.dwarf sym crash/" + guid + "0/crash.sym", ""},
-		{"zero build id", symfiletest.PlatformLinux, symfiletest.MinidumpModule{Name: "x", Record: symfiletest.BuildIDRecord("\x00\x00\x00\x00")}, "", "no id"},
-		{"no record", symfiletest.PlatformLinux, symfiletest.MinidumpModule{Name: "x"}, "", "no id"},
+		{"zero build id", symfiletest.PlatformLinux, symfiletest.MinidumpModule{Name: "x", Record: symfiletest.BuildIDRecord("\x00\x00\x00\x00")}, "", "does not include the module's ID"},
+		{"no record", symfiletest.PlatformLinux, symfiletest.MinidumpModule{Name: "x"}, "", "does not include the module's ID"},
 	} {
 		b := symfiletest.Minidump{Platform: tt.platform, Modules: []symfiletest.MinidumpModule{tt.module}}.Bytes()
 		d, err := minidump.Parse(bytes.NewReader(b), int64(len(b)))

@@ -134,7 +134,7 @@ func TestRules(t *testing.T) {
 		"module APP": "util::a b c", "watchdog b": "wait", "\nskip b": "line 2:", "function": "line 1:", "function b # old": "line 1:",
 		"# ours\rFunction\u00a0util::*\u200b\r": "b c d", "# f\xfcr uns\nfunction\xa0util::a<int>(char const*)": "b c d", `PATH ".\Src\\Base\"`: "util::a c d",
 		"\xff\xfe" + strings.Join(strings.Split("# ours\r\nfunction b\r\n", ""), "\x00") + "\x00": "util::a c d",
-		strings.Repeat("function a\n", 500): "more than",
+		strings.Repeat("function a\n", 500): "the rules exceed the limit",
 	} {
 		var rules Rules
 		err := rules.Read(strings.NewReader(text))

@@ -51,13 +51,13 @@ func TestWalk(t *testing.T) {
 func TestDamage(t *testing.T) {
 	good := bundletest.Sources(map[string]string{"/a.c": "a"})
 	for want, bundle := range map[string][]byte{
-		"4 bytes":                good[:4],
-		"version 3":              append([]byte("SYSB\x03"), good[5:]...),
-		"not a valid zip":        good[:len(good)-30],
-		"no manifest.json":       bundletest.Members(map[string]string{"files/a.c": "a"}),
-		"unexpected end of JSON": withManifest(`{"files":`),
-		"is not an object":       withManifest(`{"files":[1]}`),
-		"cannot unmarshal":       withManifest(`{"files":{"a":{"path":1}}}`),
+		"4 bytes":                  good[:4],
+		"version 3":                append([]byte("SYSB\x03"), good[5:]...),
+		"not a valid zip":          good[:len(good)-30],
+		"manifest.json is missing": bundletest.Members(map[string]string{"files/a.c": "a"}),
+		"unexpected end of JSON":   withManifest(`{"files":`),
+		"is not an object":         withManifest(`{"files":[1]}`),
+		"cannot unmarshal":         withManifest(`{"files":{"a":{"path":1}}}`),
 	} {
 		if _, err := read(t, bundle); !container.Faulty(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("Walk = %v, want a faulty bundle with %q", err, want)

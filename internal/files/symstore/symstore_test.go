@@ -205,8 +205,8 @@ func TestFollow(t *testing.T) {
 	for name, want := range map[string]string{
 		"c.pdb": filepath.Join(share, "x/c.pdb"), "d.pdb": filepath.Join(share, "x/d.pd_"), "e.pdb": filepath.Join(root, "files/e.pdb"),
 		"i.pdb": filepath.Join(root, "files/i.pdb"), "j.pdb": filepath.Join(share, "x/c.pdb"), "k.pdb": "not found relative to file.ptr",
-		"l.pdb": filepath.Join(work, "out/l.pdb"), "m.pdb": `names C:\m.pdb`,
-		"f.pdb": "ask the archive", "g.pdb": "not reachable", "h.pdb": `names \\srv\share\h.pdb`,
+		"l.pdb": filepath.Join(work, "out/l.pdb"), "m.pdb": `points to C:\m.pdb`,
+		"f.pdb": "ask the archive", "g.pdb": "not reachable", "h.pdb": `points to \\srv\share\h.pdb`,
 	} {
 		p, err := s.Find(name, "1")
 		if err != nil {

@@ -42,7 +42,7 @@ func TestRead(t *testing.T) {
 }
 
 func TestReadNamesTheType(t *testing.T) {
-	for in, want := range map[string]string{`[5]`: "found a JSON value of type number, wanted", `[{"clientKey":true}]`: "found a JSON value of type bool as clientKey, wanted"} {
+	for in, want := range map[string]string{`[5]`: "found a JSON value of type number, expected", `[{"clientKey":true}]`: "found a JSON value of type bool for clientKey, expected"} {
 		if _, err := symindex.Read(strings.NewReader(in), int64(len(in))); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read(%s) = %v, want %q", in, err, want)
 		}

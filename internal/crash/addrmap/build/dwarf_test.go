@@ -67,9 +67,9 @@ func TestDWARF(t *testing.T) {
 func TestRefusedDWARF(t *testing.T) {
 	const elf = "elf/testdata/"
 	for want, in := range map[string]Input{
-		"relocatable":         {File: dwarfFixture(t, elf+"tiny.ko")},
-		"dwz file: build ids": {File: dwarfFixture(t, elf+"alt.so"), Dwz: dwarfFixture(t, elf+"sup.dwz")},
-		"dwp file: magic":     {File: dwarfFixture(t, elf+"split5.so"), Dwp: dwarfFixture(t, elf+"tiny.c")},
+		"relocatable":               {File: dwarfFixture(t, elf+"tiny.ko")},
+		"dwz file: found build IDs": {File: dwarfFixture(t, elf+"alt.so"), Dwz: dwarfFixture(t, elf+"sup.dwz")},
+		"dwp file: magic":           {File: dwarfFixture(t, elf+"split5.so"), Dwp: dwarfFixture(t, elf+"tiny.c")},
 	} {
 		if err := Index(in, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Index() error = %v, want one with %q", err, want)

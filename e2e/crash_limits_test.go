@@ -50,7 +50,7 @@ func TestCrashLimits(t *testing.T) {
 		}
 	}
 	refuse("crash: declared size", crashRoute, "the limit is 67108864", "x", declared(api.MaxCrashBody+1)...)
-	refuse("crash: size", crashRoute, "at most 67108864", strings.Repeat(" ", api.MaxCrashBody+1), chunked)
+	refuse("crash: size", crashRoute, "the limit of 67108864", strings.Repeat(" ", api.MaxCrashBody+1), chunked)
 	refuse("crash: threads", crashRoute, "threads: found", crashJSON("", copies(api.MaxCrashThreads+1, `{"registers":{`+numbered(17, `"r%d":"0x1"`)+`}}`)))
 	refuse("crash: modules", crashRoute, "modules: found", crashJSON(modulesJSON(api.MaxCrashModules+1), "{}"))
 	refuse("crash: elements", crashRoute, "more than 214688", crashJSON("", `{"frames":[`+copies(214_687, "{}")+"]}"))
@@ -59,8 +59,8 @@ func TestCrashLimits(t *testing.T) {
 	refuse("crash: rules", crashRoute, "rules: found", crashJSON(`{"rules":[`+numbered(api.MaxCrashRules+1, `{"offset":"%#x"}`)+"]}", "{}"))
 	refuse("crash: keys", crashRoute, "keys: found", crashJSON(`{"keys":[`+numbered(17, `{"role":"sym","q":"a/%032X0/a.sym"}`)+"]}", "{}"))
 
-	refuse("profile: declared size", profileRoute, "at most 33554432", strings.Repeat(" ", maxProfile+1))
-	refuse("profile: size", profileRoute, "at most 33554432", strings.Repeat(" ", maxProfile+1), chunked)
+	refuse("profile: declared size", profileRoute, "the limit is 33554432", strings.Repeat(" ", maxProfile+1))
+	refuse("profile: size", profileRoute, "the limit of 33554432", strings.Repeat(" ", maxProfile+1), chunked)
 	refuse("profile: jobs", profileRoute, "1000 jobs", `{"jobs":[`+copies(1001, profileJSON(1, "[0,1]"))+"]}")
 	refuse("profile: frames", profileRoute, "1000000 frames", profileJSON(1, copies(1_000_001, "[0,123456]")))
 	refuse("profile: stacks", profileRoute, "1000000 stacks", profileJSON(1, strings.Repeat("],[", 1_000_000)))

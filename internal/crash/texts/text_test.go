@@ -356,7 +356,7 @@ func TestTextWithoutStacks(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		appleJSON[:strings.Index(appleJSON, "usedImages")]: "cut off or damaged",
+		appleJSON[:strings.Index(appleJSON, "usedImages")]: "truncated or corrupt",
 		"app.exe!00007ff6a1b21234()\tUnknown":              "Modules window",
 		"#0 0x55d1c0001300 in main /src/app.c:9:3":         "symbolize=0",
 	} {

@@ -36,7 +36,7 @@ var flagGroups = map[string][]group{
 	},
 	"symkeep notify set": {
 		{"When", "product branch on"},
-		{"Mail", "Email"},
+		{"Email", "to domain"},
 		{"Webhooks and commit status", "webhook format github gitlab api secret"},
 	},
 	"symkeep upstream add": {

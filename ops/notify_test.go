@@ -14,7 +14,7 @@ import (
 	"symkeep/ops"
 )
 
-// TestNotifySetFormat checks that the command fails if a node of an older version stores the rule without its format.
+// TestNotifySetFormat checks that the command fails if a node of an too old stores the rule without its format.
 func TestNotifySetFormat(t *testing.T) {
 	for _, tt := range []struct {
 		format string
@@ -28,7 +28,7 @@ func TestNotifySetFormat(t *testing.T) {
 		root.SetArgs([]string{"notify", "set", "chat", "--webhook", server.URL, "--format", tt.format, "--server", server.URL})
 		err := root.ExecuteContext(t.Context())
 		server.Close()
-		if (err != nil) != tt.fails || tt.fails && !strings.Contains(err.Error(), "older version") {
+		if (err != nil) != tt.fails || tt.fails && !strings.Contains(err.Error(), "too old") {
 			t.Errorf("--format %q, stored as %q: error = %v, want one about the version: %t", tt.format, tt.stored, err, tt.fails)
 		}
 	}

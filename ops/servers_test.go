@@ -52,9 +52,9 @@ func TestTokenFile(t *testing.T) {
 		{"notepad", "\ufeff" + secret + "\r\n", ""},
 		{"PowerShell", utf16, ""},
 		{"empty", "\r\n", "is empty"},
-		{"cut", secret[:20], "copy all of it"},
-		{"two", secret + "\n" + secret, "copy all of it"},
-		{"endless", strings.Repeat(" ", 2<<20), "more than 1 MiB"},
+		{"cut", secret[:20], "copied the whole token"},
+		{"two", secret + "\n" + secret, "copied the whole token"},
+		{"endless", strings.Repeat(" ", 2<<20), "larger than 1 MiB"},
 		{"missing", "", "token-file: open"},
 	} {
 		os.Remove(file)

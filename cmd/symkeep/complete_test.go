@@ -55,7 +55,7 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("completion of %q = %q, want %q", line, got, want)
 		}
 	}
-	for line, want := range map[string]string{"findings elf-dw": "ELF-DWO\t", "check --deny ELF-DW": "ELF-DWO\t", "push --prod": "--product\tPRODUCT that"} {
+	for line, want := range map[string]string{"findings elf-dw": "ELF-DWO\t", "check --deny ELF-DW": "ELF-DWO\t", "push --prod": "--product\tname of the PRODUCT that"} {
 		if got := symkeep("__complete " + line); !strings.Contains(got, want) {
 			t.Errorf("completion of %q = %q, want %q in it", line, got, want)
 		}

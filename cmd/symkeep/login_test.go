@@ -133,7 +133,7 @@ func TestLoginRefused(t *testing.T) {
 	token := "SYMKEEP_TOKEN=" + s.token
 	p.run(ops.ExitUsage, "no URL given", "login")
 	p.run(ops.ExitUsage, "run the command again with --fingerprint "+s.keys.Fingerprint(), token, "login", s.URL)
-	p.run(ops.ExitUsage, "wanted 64 hex digits", token, "login", s.URL, "--fingerprint", "abc")
+	p.run(ops.ExitUsage, "expected 64 hex digits", token, "login", s.URL, "--fingerprint", "abc")
 	p.run(ops.ExitRefused, "has the fingerprint "+s.keys.Fingerprint(), token, "login", s.URL, "--fingerprint", other.keys.Fingerprint())
 	p.run(ops.ExitFailure, "not trusted", token, "login", s.URL, "--ca", other.caFile())
 	p.run(ops.ExitUnavailable, deadServer, token, "login", deadServer)
@@ -174,7 +174,7 @@ func TestPrecedenceOverLogin(t *testing.T) {
 	}
 	p.run(ops.ExitUnavailable, deadServer, "token", "list", "--config", config)
 	p.run(ops.ExitRefused, "wrong token", "SYMKEEP_TOKEN="+other.token, "token", "list")
-	p.run(ops.ExitRefused, "login of this CI job", "SYMKEEP_ID_TOKEN=a.b.c", "token", "list")
+	p.run(ops.ExitRefused, "cannot authenticate this CI job", "SYMKEEP_ID_TOKEN=a.b.c", "token", "list")
 	p.run(ops.ExitFailure, "not trusted", "token", "list", "--ca", other.caFile())
 	p.run(ops.ExitFailure, "data directory", "token", "list", "--data-dir", t.TempDir())
 	p.run(0, "takes precedence over this login", "SYMKEEP_SERVER="+deadServer, "SYMKEEP_TOKEN="+s.token, "login", s.URL)
@@ -211,7 +211,7 @@ func TestDamagedLogin(t *testing.T) {
 		}
 	}
 	damage()
-	p.run(ops.ExitUsage, "login.json is damaged", "token", "list")
+	p.run(ops.ExitUsage, "login.json is corrupt", "token", "list")
 	p.run(0, "there are no tokens", "SYMKEEP_TOKEN="+s.token, "token", "list", "--server", s.URL, "--ca", s.caFile())
 	damage()
 	p.run(0, `"servers":[]`, "logout", "--json")

@@ -230,7 +230,7 @@ func words(line string) []string {
 // Windows is told by the line that shows it.
 func TestStrangeConfig(t *testing.T) {
 	for _, tt := range []struct{ content, text string }{
-		{strings.Repeat("\x00", 2<<20), "more than 1 MiB"},
+		{strings.Repeat("\x00", 2<<20), "larger than 1 MiB"},
 		{"product: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8: save the file as UTF-8"},
 	} {
 		file := filepath.Join(t.TempDir(), "config")
@@ -311,7 +311,7 @@ func TestUnusable(t *testing.T) {
 		status int
 		text   string
 	}{
-		{"/dev/stdin", ops.ExitUsage, "/dev/stdin: a pipe, wanted a file or folder"},
+		{"/dev/stdin", ops.ExitUsage, "/dev/stdin is a pipe, expected a file or directory"},
 		{"a.zip", ops.ExitFailure, "nowhere: no such file or directory: set TMPDIR"},
 	} {
 		cmd := program(t, dir, []string{"TMPDIR=" + filepath.Join(dir, "nowhere")}, "check", tt.path)
@@ -333,12 +333,12 @@ func TestProxy(t *testing.T) {
 		text          string
 	}{
 		{deadServer, "http://symbols.example", ops.ExitUnavailable, "proxyconnect"},
-		{strict.URL, "http://symbols.example", ops.ExitRefused, "name user and password in HTTP_PROXY"},
-		{strict.URL, "https://symbols.example", ops.ExitRefused, "the proxy does not connect to it, it answered 407"},
+		{strict.URL, "http://symbols.example", ops.ExitRefused, "add the username and password to HTTP_PROXY"},
+		{strict.URL, "https://symbols.example", ops.ExitRefused, "the proxy rejected the connection with 407"},
 	} {
 		cmd := program(t, t.TempDir(), []string{"HTTP_PROXY=" + tt.proxy, "HTTPS_PROXY=" + tt.proxy}, "package", "list", "--server", tt.server)
 		out, _ := cmd.CombinedOutput()
-		through := "(through the proxy " + strings.TrimPrefix(tt.proxy, "http://") + ": NO_PROXY=symbols.example goes without)"
+		through := "(through the proxy " + strings.TrimPrefix(tt.proxy, "http://") + "; set NO_PROXY=symbols.example to connect directly)"
 		if code := cmd.ProcessState.ExitCode(); code != tt.status || !strings.Contains(string(out), through) || !strings.Contains(string(out), tt.text) {
 			t.Errorf("%s through %s: exit status %d, %s, want %d with %q and %q", tt.server, tt.proxy, code, out, tt.status, tt.text, through)
 		}

@@ -43,7 +43,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 			t.Errorf("%s: Short %q, wanted up to 90 characters without a full stop", c.CommandPath(), c.Short)
 		}
 		if !strings.HasPrefix(c.Example, "  "+c.CommandPath()) {
-			t.Errorf("%s: Example %q, wanted lines that begin with two blanks and the command", c.CommandPath(), c.Example)
+			t.Errorf("%s: Example %q, expected lines that begin with two blanks and the command", c.CommandPath(), c.Example)
 		}
 		if c.Args == nil {
 			t.Errorf("%s: the number of arguments is not checked", c.CommandPath())

@@ -36,7 +36,7 @@ PACKAGE       PRODUCT  WHY
 01JD3Z8QGQ4T  端末     among the last 3 of
                        its branch
 and 2 more
-(a wider terminal also shows SIZE)
+(widen the terminal to see SIZE)
 `,
 		30: `
 PACKAGE  01JD3Z8QGQ4T

@@ -40,7 +40,7 @@ func TestUpstreamsOfDump(t *testing.T) {
 		{FindResponse: api.FindResponse{Answer: api.AnswerUpstream, Upstream: "microsoft"}},
 		{FindResponse: api.FindResponse{Answer: api.AnswerNeverSeen, Upstreams: []upstream.Answer{otherKind, missed, down}}},
 	}}
-	want := []string{"upstream microsoft serves 2 files, lacks 2 files", "upstream sdk is down: status 503"}
+	want := []string{"upstream microsoft serves 2 files, is missing 2 files", "upstream sdk is down: status 503"}
 	if got := render.UpstreamsOfDump([]api.ModuleReport{module, module}); !slices.Equal(got, want) {
 		t.Errorf("UpstreamsOfDump = %q, want %q", got, want)
 	}

@@ -67,7 +67,7 @@ func TestOtherFiles(t *testing.T) {
 	for name, content := range others {
 		s.write(bins+name, content)
 	}
-	s.want(addBins, 0, output(2, 0, 1+len(others)), "whole.zip - an archive")
+	s.want(addBins, 0, output(2, 0, 1+len(others)), "whole.zip - archives are extracted only if")
 	if ps := s.c.Packages(); len(ps) != 1 || ps[0].Files != 2 || ps[0].Policy != nil {
 		t.Errorf("packages = %+v, want one with two files and no policy", ps)
 	}

@@ -92,7 +92,7 @@ func TestSources(t *testing.T) {
 			kind, says   string
 		}{
 			{http.StatusNotFound, ops.ExitFailure, "", "no source files were downloaded"},
-			{http.StatusUnauthorized, ops.ExitFailure, "", "a token that may read sources"},
+			{http.StatusUnauthorized, ops.ExitFailure, "", "a token with access to source files is required"},
 			{http.StatusOK, ops.ExitUnavailable, "text/html", "a proxy"},
 			{http.StatusOK, ops.ExitOK, "application/octet-stream", "set substitute-path"},
 		} {

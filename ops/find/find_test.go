@@ -135,7 +135,7 @@ packed.dll    -           -           -
 `
 	reasons := "half.pdb/" + guid + "4/half.pdb\n  it failed: PDB-TRUNC\n  next: push it again\n" +
 		"half.pdb/" + guid + "4/half.sym\n  never\n  next: make it\n" +
-		"packed.dll: no key: the dump holds no id of it\n"
+		"packed.dll: no key: the dump does not include the module's ID\n"
 	const sum = "complete: 2 of 5 modules; of 12 keys 7 never-seen, 1 failed\n"
 	if code != ops.ExitFailure || got != rows+reasons+sum || !slices.Equal(*requests, []int{12}) {
 		t.Errorf("find of a dump = %d, %d requests\n%swant 1, one request\n%s", code, len(*requests), got, rows+reasons+sum)
@@ -157,9 +157,10 @@ whole.exe     served   app 1.2, package 01JD3Z8QGQ4T
 text.exe      served
 half.dll      failed   it failed: PDB-TRUNC
 plugin32.dll  missing  no symbols uploaded
-packed.dll    unknown  the dump holds no id of it
+packed.dll    unknown  the dump does not include the module's ID
 
-3 of 5 modules have no symbols here: half.dll, plugin32.dll, packed.dll.
+3 of 5 modules have no symbols on this server: half.dll, plugin32.dll,
+packed.dll.
 next: half.dll: push it again
 next: plugin32.dll: push the files from the build that you are debugging
 `
@@ -187,7 +188,7 @@ func checkDumpJSON(t *testing.T, file, url string) {
 		t.Errorf("first object = %s, %v", lines[0], err)
 	}
 	const sum = `{"summary":{"keys":12,"served":4,"answers":{"failed":1,"never-seen":7,"served":4},"modules":5,"complete":2}}`
-	if code != ops.ExitFailure || len(lines) != 7 || lines[5] != `{"module":"packed.dll","problem":"the dump holds no id of it"}` || lines[6] != sum {
+	if code != ops.ExitFailure || len(lines) != 7 || lines[5] != `{"module":"packed.dll","problem":"the dump does not include the module's ID"}` || lines[6] != sum {
 		t.Errorf("find --json = %d\n%s\nwant %s last", code, got, sum)
 	}
 }

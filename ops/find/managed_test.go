@@ -42,7 +42,7 @@ func TestFindAssemblies(t *testing.T) {
 			symfiletest.Mapping{Addr: 0x40000, Path: "/app/Absent.dll", Size: 0x1000},
 			symfiletest.Mapping{Addr: 0x50000, Path: "/usr/share/fonts", Size: 0x1000},
 			symfiletest.Mapping{Addr: 0x7f0000, Data: symfiletest.Loaded(managed("Copied.dll", 7))},
-		), []string{"Mapped.dll", "Split.dll", "Copied.dll", "Absent.dll"}, "Absent.dll: no key: its headers are not in the dump"},
+		), []string{"Mapped.dll", "Split.dll", "Copied.dll", "Absent.dll"}, "Absent.dll: no key: the module's ID is unknown because its headers are not in the dump"},
 	} {
 		table := map[string]api.FindResponse{}
 		for _, m := range tt.want {

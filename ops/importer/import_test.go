@@ -214,7 +214,7 @@ func TestImport(t *testing.T) {
 	if got.code != ops.ExitVerdict || got.Packages != 4 || got.LeftOut != 3 || got.Problems != 0 {
 		t.Errorf("import = exit %d with %+v, want 3, 4 packages and 3 files left out", got.code, got)
 	}
-	for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "damaged", gone + "/gone.pdb": "no folder"} {
+	for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "corrupt", gone + "/gone.pdb": "is missing"} {
 		if !strings.Contains(got.why[path], why) {
 			t.Errorf("%s was left out because of %q, want %s", path, got.why[path], why)
 		}

@@ -71,7 +71,7 @@ func TestText(t *testing.T) {
 	})
 	want := `null pointer [guess]
 in lib.dll!start
-guess: without the code of the signal, a low address may also stand for a wild pointer
+guess: the signal code is unknown, so the low address could also come from a wild pointer
 crash: SIGSEGV at 0x8
 
 thread 1, crashed
@@ -84,13 +84,13 @@ thread 1, crashed
        outer frames may be missing
 
 thread 0 "a ?[2J?" (id 7)
-       the file has no stack of this thread
+       the file contains no stack for this thread
 
 MODULE   EFFECT      WHY
 a.so     no symbols  no symbols uploaded
 b.so     no symbols  no id
 libc.so  no symbols  system library: no symbols uploaded
-builds of b.so, to select with --product and --version:
+builds of b.so (select one with --product and --version):
   app 1, package 01J
 next: a.so: push the files from the build that you are debugging
 `

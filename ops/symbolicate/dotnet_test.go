@@ -22,7 +22,7 @@ func TestTrace(t *testing.T) {
 		"   at A.F() in /src/a.cs:line 12\n" +
 		"   at System.G() in System.Linq.dll:token 0x6000002+0x2\n" +
 		"   at A.H() in A.dll:token 0x6000003+0x3 [no line: unknown]\n" +
-		"   at A.I() in A.dll:token 0x6000004+0x4 [no line: the answer has no room for more frames]\n"
+		"   at A.I() in A.dll:token 0x6000004+0x4 [no line: the response reached its frame limit]\n"
 	stacks := api.Stacks{
 		Threads: []api.Stack{{Frames: []api.Frame{{Place: api.Place{File: "/src/a.cs", Line: 12}}, {}, {Problem: "unknown"}}}},
 		Modules: []api.StackModule{

@@ -14,7 +14,7 @@ func TestIdleThreadsAreFoldedOnlyOnTerminals(t *testing.T) {
 		if err := writeCrash(&out, crash, layout{short: short}); err != nil {
 			t.Fatal(err)
 		}
-		counted := strings.Contains(out.String(), "3 other threads without application code\n--verbose")
+		counted := strings.Contains(out.String(), "3 other threads without application code\nuse --verbose")
 		shown := strings.Contains(out.String(), "worker")
 		if counted != short || shown == short {
 			t.Errorf("output with short = %t:\n%s", short, &out)

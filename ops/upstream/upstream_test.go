@@ -52,7 +52,7 @@ func wantTexts(t *testing.T, got string, texts ...string) {
 func TestAddPreset(t *testing.T) {
 	request, output, _ := run(t, api.Upstreams{}, "add", "Microsoft", "--never", "acme*,b", "--never", "c")
 	wantTexts(t, request, `"name":"microsoft"`, `"url":"https://msdl.microsoft.com/download/symbols"`, `"never":["acme*","b","c"]`)
-	wantTexts(t, output, "upstream microsoft is added", "never: acme*, b, c", "next: symkeep upstream test microsoft")
+	wantTexts(t, output, "upstream microsoft was added", "never: acme*, b, c", "next: symkeep upstream test microsoft")
 	_, output, _ = run(t, api.Upstreams{}, "add", "mozilla")
 	wantTexts(t, output, "use --never to block them")
 	request, _, _ = run(t, api.Upstreams{}, "add", "microsoft", "--needs-checksum", "--allow-host", "a, b:9000")
@@ -61,19 +61,19 @@ func TestAddPreset(t *testing.T) {
 
 func TestAddRefusesBeforeSending(t *testing.T) {
 	for want, args := range map[string][]string{
-		"presets microsoft, nuget": {"windows"},
-		"put a NAME before it":            {"https://me:hunter2@example.org"},
-		"--secret":                 {"sdk", "https://me:hunter2@example.org"},
-		"import --follow":          {"sdk", `\\server\symbols`},
-		"a file share":             {"sdk", "smb://me:hunter2@server/symbols"},
-		"or folder":                {`S:\symbols`},
-		"a private bucket":         {"sdk", "https://example.org/store?sv=1&sig=hunter2"},
-		"without a scheme":         {"sdk", "https://example.org", "--allow-host", "https://me:hunter2@example.org"},
-		"only portable PDBs":       {"debian", "--needs-checksum"},
-		"--only is empty":          {"microsoft", "--only", ""},
-		"the URL is empty":         {"microsoft", ""},
-		"symsrv, debuginfod":       {"sdk", "https://example.org", "--protocol", "ftp"},
-		"no certificate found":     {"sdk", "https://example.org", "--authority", "upstream_test.go"},
+		"presets (microsoft, nuget": {"windows"},
+		"put a NAME before it":      {"https://me:hunter2@example.org"},
+		"--secret":                  {"sdk", "https://me:hunter2@example.org"},
+		"import --follow":           {"sdk", `\\server\symbols`},
+		"a file share":              {"sdk", "smb://me:hunter2@server/symbols"},
+		"or directory":              {`S:\symbols`},
+		"a private bucket":          {"sdk", "https://example.org/store?sv=1&sig=hunter2"},
+		"without a scheme":          {"sdk", "https://example.org", "--allow-host", "https://me:hunter2@example.org"},
+		"only portable PDBs":        {"debian", "--needs-checksum"},
+		"--only is empty":           {"microsoft", "--only", ""},
+		"the URL is empty":          {"microsoft", ""},
+		"symsrv, debuginfod":        {"sdk", "https://example.org", "--protocol", "ftp"},
+		"no certificate found":      {"sdk", "https://example.org", "--authority", "upstream_test.go"},
 	} {
 		request, output, status := run(t, api.Upstreams{}, append([]string{"add"}, args...)...)
 		if status != ops.ExitUsage || request != "" || !strings.Contains(output, want) || strings.Contains(output, "hunter2") {

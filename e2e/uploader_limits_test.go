@@ -139,7 +139,7 @@ func TestUploaderLimits(t *testing.T) {
 		{"chunks of a list", sentryAssemble, chunkList(upload.MaxChunks+1, 1), "more than 50000 chunks"},
 		{"bytes of a manifest", sentryAssemble, u.sendChunks(bundletest.Members(map[string]string{"manifest.json": strings.Repeat(" ", 32<<20+1)})), "bytes in manifest"},
 		{"bytes of sources", sentryAssemble, u.sendChunks(hollowBundle("a", 256, catalog.MaxSourceFile), hollowBundle("b", 1, 1)), "8589934593 bytes"},
-		{"members of a bundle", sentryAssemble, u.sendChunks(hollowBundle("a", sources+1, 1)), "at most 20000"},
+		{"members of a bundle", sentryAssemble, u.sendChunks(hollowBundle("a", sources+1, 1)), "the limit is 20000"},
 		{"members of all bundles", sentryAssemble, u.sendChunks(hollowBundle("a", sources, 1), hollowBundle("b", 1, 1)), "200001 source files"},
 	} {
 		cpu, memory := u.send(tt.route, tt.body, tt.want)

@@ -234,7 +234,7 @@ func TestFullDisk(t *testing.T) {
 	// And when that is used up, too, the node stops.
 	hog(t, disk)
 	err = n.ends(hang)
-	if err == nil || !strings.Contains(err.Error(), "the disk is full: free up or add disk space") || strings.Contains(err.Error(), "\n") {
+	if err == nil || !strings.Contains(err.Error(), "the disk is full: free or add disk space") || strings.Contains(err.Error(), "\n") {
 		t.Fatalf("Run on a disk without a byte left = %v, want one line that says so", err)
 	}
 	for _, name := range []string{"hog", "hog2"} {

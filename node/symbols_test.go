@@ -113,6 +113,6 @@ func testSymbolicateForeign(t *testing.T, nodes []*testNode) {
 	v.offer(damaged.lookup(), damaged.bytes)
 	for _, n := range nodes {
 		n.symbolicates(damaged, inMain)
-		n.symbolicates(damaged, "lib143.so.sym has 1 damaged part")
+		n.symbolicates(damaged, "lib143.so.sym has 1 corrupt part")
 	}
 }

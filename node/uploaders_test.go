@@ -157,7 +157,7 @@ func (u *uploader) testBreakpadV1() {
 	post("App", 400, "symbol_file is missing", content{"version", []byte("1")})
 	post("App", 400, "MODULE record", file, content{"debug_identifier", []byte(strings.Repeat("A", 33))})
 	post("Other", 403, "cannot access 'Other'", file)
-	post(u.token, 400, "no product", file)
+	post(u.token, 400, "the product is missing", file)
 }
 
 const breakpadV2 = "/api/breakpad/App/v1/"

@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -63,7 +62,7 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 		for _, f := range files {
 			v.offer(f.lookup(), f.bytes)
 		}
-		purge := func(ctx context.Context, key, wantWarning string) catalog.PackageID {
+		purge := func(ctx context.Context, key, wantWarning string) {
 			id := n.push(key, sameBytes, breakpad(2, 100))
 			plan, err := n.PlanPackages(ctx, api.PlanRequest{Change: api.ChangePurge, Packages: []catalog.PackageID{id}})
 			if got := strings.Join(render.Losses(plan), "\n"); err != nil || !strings.Contains(got, wantWarning) {
@@ -72,7 +71,6 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 			if err := n.PurgePackage(ctx, id, api.DeleteRequest{}); err != nil {
 				t.Fatal(err)
 			}
-			return id
 		}
 		checkReaders := func(othersGetFiles bool) {
 			for _, f := range files {
@@ -83,22 +81,22 @@ func TestScopedPurgeKeepsUpstreamFile(t *testing.T) {
 				n.fetches(catalog.Scope{Products: catalog.Limit{"app", "tools"}}, f, false)
 			}
 		}
-		check := func(purged catalog.PackageID, othersGetFiles bool) {
+		check := func(othersGetFiles bool) {
 			checkReaders(othersGetFiles)
 			time.Sleep(2*sweepEvery + retireEvery + eraseEvery) // until the rows, blobs and cached copies are removed
-			if _, err := n.fsm.Package(purged); !errors.Is(err, catalog.ErrNotFound) {
-				t.Fatalf("lookup of the purged package = %v, want ErrNotFound", err)
+			if blob, _ := n.fsm.Blob(sameBytes.digest()); blob.Refs != 0 {
+				t.Fatalf("the purged file still has %d references, want 0", blob.Refs)
 			}
 			checkReaders(othersGetFiles)
 		}
-		id := purge(asPusher(t.Context(), "app", "tools"), "first", "can still download")
-		check(id, true)
-		id = purge(asPusher(t.Context(), "app"), "narrower token", "can still download")
-		check(id, true)
-		id = purge(t.Context(), "operator", "all readers")
-		check(id, false)
-		id = purge(asPusher(t.Context(), "app"), "after the operator", "")
-		check(id, false)
+		purge(asPusher(t.Context(), "app", "tools"), "first", "can still download")
+		check(true)
+		purge(asPusher(t.Context(), "app"), "narrower token", "can still download")
+		check(true)
+		purge(t.Context(), "operator", "all readers")
+		check(false)
+		purge(asPusher(t.Context(), "app"), "after the operator", "")
+		check(false)
 	})
 }
 

@@ -41,7 +41,7 @@ func TestInstallers(t *testing.T) {
 	}
 	for _, name := range []string{"closed", "closed.tar"} {
 		expect(t, 3, check+"@/pushed/linux @/"+name, "could not be checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
-			"a cpio archive", "an ISO image", "a self-extracting archive", "truncated: found", "is encrypted", "split.asar.unpacked, which is missing",
+			"a cpio archive", "an ISO image", "a self-extracting archive", "the file is truncated", "is encrypted", "split.asar.unpacked, which is missing",
 			"the one it was built from")
 	}
 	for _, name := range []string{"msi", "msi.tar"} {

@@ -35,8 +35,15 @@ func TestForecastComesTrue(t *testing.T) {
 		announced := h.preview().Listed
 		for today := 1; today <= want.LastDays; today++ {
 			h.passDays(1)
+			daysLeft := map[catalog.PackageID]int{} // from a preview that has both immediate and future deletions
+			for _, d := range h.preview().Listed {
+				daysLeft[d.Package] = d.ExpiresDays
+			}
 			h.applyRules()
 			for _, d := range announced {
+				if got, want := daysLeft[d.Package], max(0, d.ExpiresDays-today); got != want {
+					t.Errorf("day %d: %s expires in %d days, want %d", today, d.Version, got, want)
+				}
 				if kept := d.ExpiresDays == 0 || today < d.ExpiresDays; h.isGood(d.Package) != kept {
 					t.Errorf("day %d: %s is kept: %t, but the preview was %+v", today, d.Version, !kept, d)
 				}

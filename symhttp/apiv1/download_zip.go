@@ -1,8 +1,6 @@
 package apiv1
 
 import (
-	"archive/zip"
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -23,6 +21,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/exported"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -35,7 +34,7 @@ const (
 
 // A zipEntryWriter copies stored files into an archive. *debugger.Handler implements it.
 type zipEntryWriter interface {
-	AddToZip(archive *zip.Writer, header zip.FileHeader, file catalog.Candidate) error
+	AddToZip(archive *deliver.ZipWriter, name string, file catalog.Candidate) error
 }
 
 // ZipDownloads returns the route that downloads a whole package. The archive has the same layout as a package that
@@ -138,20 +137,12 @@ func zipName(p catalog.Package) string {
 // writeArchive writes the list of contents, followed by the files. After an error it deliberately omits the central directory,
 // so that zip tools reject the partial archive.
 func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, contents exported.Contents) error {
-	newHeader := func(name string) *zip.FileHeader {
-		header := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: contents.Built.UTC()}
-		header.SetMode(0o644)
-		return header
-	}
-	buffered := bufio.NewWriterSize(w, 64<<10)
-	archive := zip.NewWriter(buffered)
-	list, err := archive.CreateHeader(newHeader(exported.ContentsName))
+	list, err := json.MarshalIndent(contents, "", "  ")
 	if err != nil {
 		return err
 	}
-	encoder := json.NewEncoder(list)
-	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(contents); err != nil {
+	archive := deliver.NewZipWriter(w, contents.Built)
+	if err := archive.Add(exported.ContentsName, list); err != nil {
 		return err
 	}
 	for _, f := range contents.Files {
@@ -159,18 +150,15 @@ func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, contents ex
 			return err
 		}
 		if f.Size == 0 { // an empty file has no blob
-			_, err = archive.CreateHeader(newHeader(f.Local))
+			err = archive.Add(f.Local, nil)
 		} else {
-			err = h.entries.AddToZip(archive, *newHeader(f.Local), catalog.Candidate{Package: contents.Package, Digest: f.SHA256})
+			err = h.entries.AddToZip(archive, f.Local, catalog.Candidate{Package: contents.Package, Digest: f.SHA256})
 		}
 		if err != nil {
 			return fmt.Errorf("file %q: %w", f.Path, err)
 		}
 	}
-	if err := archive.Close(); err != nil {
-		return err
-	}
-	return buffered.Flush()
+	return archive.Finish()
 }
 
 // A zipBody is a response body that is generated while it is sent. Fasthttp calls WriteTo and Close, but never Read.

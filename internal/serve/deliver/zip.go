@@ -1,10 +1,8 @@
 package deliver
 
 import (
-	"archive/zip"
 	"context"
 	"io"
-	"math"
 
 	"symkeep/internal/catalog"
 )
@@ -15,17 +13,9 @@ const (
 	gzipTrailerBytes = 8
 )
 
-// Header values that zip.Writer.CreateRaw leaves to its caller (PKWARE APPNOTE, sections 4.4.3 and 4.4.4).
-const (
-	zipVersionDeflate     = 20
-	zipVersionZip64       = 45
-	zipFlagDataDescriptor = 1 << 3
-	zipFlagUTF8           = 1 << 11
-)
-
-// AddToZip writes a blob to a zip archive, using the name, mode and modification time in header. It copies the stored deflate
-// stream, so nothing is decompressed or compressed again. After an error, the caller must abandon the archive.
-func (st *Store) AddToZip(archive *zip.Writer, header zip.FileHeader, d catalog.Digest) error {
+// AddToZip writes a blob to a zip archive. It copies the stored deflate stream, so nothing is decompressed or compressed again.
+// After an error, the caller must abandon the archive.
+func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) error {
 	ctx, cancel := context.WithTimeout(st.base, st.cfg.ReachTimeout)
 	defer cancel()
 	o, err := st.openPacked(ctx, d)
@@ -42,27 +32,11 @@ func (st *Store) AddToZip(archive *zip.Writer, header zip.FileHeader, d catalog.
 	gzipped, gzipSize := o.cab.Gzip()
 	defer gzipped.Close()
 	deflatedSize := gzipSize - gzipHeaderBytes - gzipTrailerBytes
-
-	header.SetModTime(header.Modified) //nolint:staticcheck // CreateRaw ignores Modified, and only this method sets the MS-DOS fields
-	header.Method = zip.Deflate
-	header.Flags = zipFlagUTF8
-	header.ReaderVersion = zipVersionDeflate
-	header.CRC32 = o.cab.Info().RawCRC32
-	header.CompressedSize64 = uint64(deflatedSize)
-	header.UncompressedSize64 = uint64(o.size)
-	if max(deflatedSize, o.size) >= math.MaxUint32 { // the sizes do not fit in the local header, so they follow the data
-		header.Flags |= zipFlagDataDescriptor
-		header.ReaderVersion = zipVersionZip64
-	}
-	header.CreatorVersion |= header.ReaderVersion
-	entry, err := archive.CreateRaw(&header)
-	if err != nil {
-		return err
-	}
 	if _, err := io.CopyN(io.Discard, gzipped, gzipHeaderBytes); err != nil {
 		return err
 	}
-	if _, err := io.CopyN(entry, gzipped, deflatedSize); err != nil {
+	entry := zipEntry{name: name, crc32: o.cab.Info().RawCRC32, size: uint64(o.size), deflatedSize: uint64(deflatedSize)}
+	if err := archive.addDeflated(entry, gzipped); err != nil {
 		st.suspect(d, err)
 		return err
 	}

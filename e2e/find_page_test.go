@@ -41,7 +41,7 @@ func TestFindPage(t *testing.T) {
 		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible("#modules table"))
 	page := tab.text("main")
 	setting := `export DEBUGINFOD_URLS="` + n.url() + " " + e.nodes[1].url()
-	for _, want := range []string{"SIGABRT", "libshop.so: no symbols.", "1 of 2 modules has no symbols here: libshop.so.", "Another build was pushed, but not this one.", "Push the files of the build that you debug.", setting} {
+	for _, want := range []string{"SIGABRT", "libshop.so: no symbols.", "1 of 2 modules has no symbols on this server: libshop.so.", "Another build was pushed, but not this one.", "Push the files from the build that you are debugging.", setting} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page has no %q:\n%s", want, page)
 		}

@@ -96,10 +96,10 @@ func TestOperatorPages(t *testing.T) {
 		if page := admin.open("/ui/tokens", nil); secret == "" || strings.Contains(page, secret) {
 			t.Errorf("the secret %q is shown again: %s", secret, page)
 		}
-		developer.want("/ui/login", url.Values{"token": {secret}, "next": {"/ui/tokens"}}, "needs the role operator")
+		developer.want("/ui/login", url.Values{"token": {secret}, "next": {"/ui/tokens"}}, "requires the operator role")
 		admin.want("/ui/tokens?revoke="+token.ID, nil, "Revoke the token admin?", "the last operator token")
 		admin.want("/ui/tokens/revoke", url.Values{"token": {"dev"}}, "Revoked the token dev.")
-		admin.want("/ui/tokens", url.Values{"label": {"team"}, "role": {"reader"}, "products": {"typo"}}, "No package has the product", "--product system")
+		admin.want("/ui/tokens", url.Values{"label": {"team"}, "role": {"reader"}, "products": {"typo"}}, `Product "typo" has no packages yet`, "--product system")
 		developer.want("/ui/", nil, "Your login is no longer valid.")
 
 		admin.want("/ui/retention", url.Values{"rules": {"last=50"}}, "Saved the retention rules.")

@@ -98,7 +98,7 @@ func TestModuleResult(t *testing.T) {
 		got = append(got, row[0].Text+": "+row[1].Text+": "+row[2].Text+" "+row[3].Text)
 	}
 	want := []string{
-		"b: near miss: Another build was pushed, but not this one. Push the files of the build that you debug.",
+		"b: near miss: Another build was pushed, but not this one. Push the files from the build that you are debugging.",
 		"c: failed: It failed. Do this.", "d: unknown: It has no build id. ", "a: served:  ",
 	}
 	if !reflect.DeepEqual(got, want) {

@@ -77,7 +77,7 @@ func TestRuleFormErrors(t *testing.T) {
 		{Used: evil}:                 {"aria-invalid"},
 		{Product: evil}:              {"would keep nothing"},
 		{Days: "1", Forever: true}:   {`value="2" checked`, "Clear the checkbox"},
-		{Product: ",", Days: "1000"}: {`value="1000"`, "has no name", "!: invalid"},
+		{Product: ",", Days: "1000"}: {`value="1000"`, "has no value", "!: invalid"},
 	} {
 		page := f.visit("GET", retentionPath+"?"+formOf(ruleRow{Branch: "main", Days: "2w"}, row).Encode())
 		wantPage(t, page, 400, slices.Concat([]string{"Rule 2 is not valid", `value="main"`, `value="2w"`}, want, []string{"New rule", "!Save these rules"})...)

@@ -41,7 +41,7 @@ var ranks = map[string]int{
 	"node/shares": 10, "node/retention": 10, "node/statistics": 10, "node/validation": 10, "node/upstream": 10, "node/chunks": 10,
 	"node/symbolicate": 10, "node/stacks": 10, "node/internal/bucketbackup": 10, "node/internal/heartbeat": 10,
 
-	"node/membership": 11, "node/missing": 11, "node/packages": 11,
+	"node/membership": 11, "node/missing": 11, "node/internal/history": 11, "node/packages": 11,
 	"node/report": 12,
 
 	"node": 13, "ops": 13,

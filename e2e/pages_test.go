@@ -76,7 +76,7 @@ func TestPages(t *testing.T) {
 		tab.look("version", evaluate[string](tab, "location.href"), "Incomplete", axe)
 		t.Run("setup", func(t *testing.T) { testSetup(t, tab, a, b) })
 	}
-	t.Run("layout", func(t *testing.T) { testLayout(t, tab, a, good) })
+	t.Run("layout", func(t *testing.T) { testPageLayout(t, tab, a, good) })
 	t.Run("keyboard", func(t *testing.T) { testKeyboard(t, tab, a) })
 	t.Run("undo", func(t *testing.T) { testUndo(t, tab, a, good) })
 	t.Run("rules", func(t *testing.T) { testRules(t, tab, a) })
@@ -181,8 +181,8 @@ func axeCore(t testing.TB) string {
 	return string(script)
 }
 
-// testLayout checks what a desktop screen shows without scrolling or wrapping.
-func testLayout(t *testing.T, tab tab, n *node, id string) {
+// testPageLayout checks what a desktop screen shows without scrolling or wrapping.
+func testPageLayout(t *testing.T, tab tab, n *node, id string) {
 	tab.TB = t
 	for path, condition := range map[string]string{
 		"/ui/":                              `$("#charts").getBoundingClientRect().bottom < innerHeight`,

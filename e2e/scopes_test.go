@@ -77,7 +77,7 @@ func (q scopeRequest) send(t *testing.T, method string, n *node, token string) s
 		t.Errorf("%s: Cache-Control %q allows shared caches", q.path, cache)
 	}
 	body, _ := io.ReadAll(resp.Body)
-	if resp.Header.Get("Content-Type") == "application/zip" {
+	if strings.HasSuffix(req.URL.Path, "/zip") && resp.StatusCode == http.StatusOK {
 		body = zipContents(t, body)
 	}
 	return fmt.Sprintf("%d %s", resp.StatusCode, body)

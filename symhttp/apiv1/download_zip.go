@@ -86,7 +86,7 @@ func (h zipDownloads) send(rq *symhttp.Request) error {
 		name += "-without-sources"
 	}
 	rq.Server.Stamp(rq.RequestCtx)
-	rq.SetContentType("application/zip")
+	rq.SetContentType("application/octet-stream")
 	rq.Response.Header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + ".zip"}))
 	rq.Response.Header.Set("Cache-Control", "no-store")
 

@@ -105,7 +105,18 @@ func (g *Ingester) confirmBlobs(ctx context.Context, digests []catalog.Digest) (
 			return lacking, err
 		}
 	}
+	receipts = slices.DeleteFunc(receipts, g.isRecorded)
 	return lacking, cluster.PutReceipts(ctx, g.cluster.ProposeForAgent, receipts)
+}
+
+// isRecorded reports whether the catalog already contains everything in a receipt, as it does for most unchanged files.
+func (g *Ingester) isRecorded(r catalog.Receipt) bool {
+	b, err := g.fsm.Blob(r.Digest)
+	if err != nil || b.Packed != r.Packed || b.RawSize != r.RawSize {
+		return false
+	}
+	isNewHolder := func(id catalog.NodeID) bool { return !slices.Contains(b.Holders, id) }
+	return !slices.ContainsFunc(r.Holders, isNewHolder)
 }
 
 // dropHolders records that no member has some blobs any more. Otherwise the catalog would refuse new uploads of these blobs.

@@ -5,6 +5,7 @@ package main
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,8 @@ import (
 type link struct {
 	roundTrip time.Duration
 	rate      int // bytes per second to the server, of all connections together; 0 is unlimited
+
+	sent atomic.Int64 // bytes to the server
 
 	mu   sync.Mutex
 	free time.Time // when the bytes so far have left
@@ -77,6 +80,7 @@ func (l *link) carry(to, from net.Conn, pace func(bytes int)) {
 // pace sleeps for the time it takes to send the given number of bytes. Idle time earns no credit, except for a small margin for
 // late timers.
 func (l *link) pace(bytes int) {
+	l.sent.Add(int64(bytes))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rate == 0 {

@@ -42,7 +42,7 @@ type config struct {
 
 	released string // the build that the part push compares with
 
-	previous string // the build that the nightly part compares with
+	previous string // the build that the nightly and farm parts compare with
 	pushes   int    // measured in each series of the nightly part
 	builds   int    // stored before the nightly part measures lookups
 
@@ -64,7 +64,7 @@ var parts = []part{
 	{"serve", serve}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", years},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
-	{"nightly", nightly},
+	{"nightly", nightly}, {"farm", farm},
 }
 
 func partNames() (names []string) {
@@ -104,7 +104,7 @@ func main() {
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")
 	flag.IntVar(&cfg.files, "files", 1_000_000, "in the catalog of the part years")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
-	flag.StringVar(&cfg.previous, "previous", "tmp/symkeep-previous", "the build that the nightly part compares with")
+	flag.StringVar(&cfg.previous, "previous", "tmp/symkeep-previous", "the build that the nightly and farm parts compare with")
 	flag.IntVar(&cfg.pushes, "pushes", 20, "number of pushes that the nightly part measures in each series")
 	flag.IntVar(&cfg.builds, "builds", 1000, "number of builds that the nightly part stores before it measures lookups")
 	flag.Parse()

@@ -63,7 +63,9 @@ func (g *Ingester) storePart(ctx context.Context, p upload.Part, f catalog.File,
 	if _, err := g.replicateUpload(ctx, p.Digest); err != nil {
 		return upload.Progress{}, err
 	}
-	return g.storedProgress(f), nil
+	progress := g.storedProgress(f)
+	progress.Contended = g.isContended(p.Digest) // only for a new blob, or it would reveal which stored files other products contain
+	return progress, nil
 }
 
 func partKey(p upload.Part, f catalog.File) sessionKey {
@@ -105,5 +107,5 @@ func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File,
 }
 
 func (g *Ingester) storedProgress(f catalog.File) upload.Progress {
-	return upload.Progress{Node: g.self, Offset: f.Size, Stored: true, Contended: g.isContended(f.SHA256)}
+	return upload.Progress{Node: g.self, Offset: f.Size, Stored: true}
 }

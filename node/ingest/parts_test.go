@@ -60,3 +60,19 @@ func TestCollectorDiesSilently(t *testing.T) {
 		}
 	})
 }
+
+// TestStoredBlobIsNotContended expects that a client cannot find out whether other packages contain a stored file.
+func TestStoredBlobIsNotContended(t *testing.T) {
+	c := clustertest.New(t)
+	g := New(Config{Self: clustertest.Self, Catalog: c.FSM, Cluster: c, Logger: slog.New(slog.DiscardHandler)})
+	d := catalog.Digest{1}
+	c.OpenBlob("other.sym", d)
+	p := upload.Part{Package: c.OpenBlob("own.sym", d), Digest: d, Encoding: upload.Raw}
+	want := upload.Progress{Node: clustertest.Self, Offset: 10, Stored: true}
+	if got, err := g.FindParts(t.Context(), p); err != nil || got != want {
+		t.Errorf("FindParts = %+v, %v, want %+v", got, err, want)
+	}
+	if got, err := g.AddPart(t.Context(), p, []byte("a")); err != nil || got != want {
+		t.Errorf("AddPart = %+v, %v, want %+v", got, err, want)
+	}
+}

@@ -16,6 +16,9 @@ import (
 	"symkeep/internal/sys/watchdog"
 )
 
+// partTimeout ends a request that makes no progress. It outlasts the queue of a busy node. Probes detect a frozen node much sooner.
+const partTimeout = blob.MaxQueueWait + 10*time.Second
+
 // A pipeline is one attempt to send the rest of a file. It sends several parts at a time, and handles their responses in order.
 type pipeline struct {
 	*partUpload
@@ -144,12 +147,12 @@ func (p *pipeline) isReachable(ctx context.Context) bool {
 
 // put sends one part.
 func (p *pipeline) put(ctx context.Context, r *partRequest) (blob.Progress, error) {
-	rctx, dog := watchdog.Start(ctx, min(stallTimeout, p.cfg.Timeout))
+	rctx, dog := watchdog.Start(ctx, min(partTimeout, p.cfg.Timeout))
 	defer dog.Stop()
 	size := int64(len(r.body))
 	body := &packedBody{r: bytes.NewReader(r.body), moved: func(pos int64) {
 		p.servers.moves(p.server)
-		timeout := stallTimeout
+		timeout := partTimeout
 		if pos == size { // any part may be the one that completes the blob
 			timeout += time.Duration(p.file.Size/settleRate) * time.Second
 		}

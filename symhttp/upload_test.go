@@ -415,7 +415,7 @@ func TestUploadLimit(t *testing.T) {
 		}
 
 		accepted := []*conn{put()}
-		expect("upload that never gets a slot", put(), http.StatusServiceUnavailable, 55*time.Second)
+		expect("upload that never gets a slot", put(), http.StatusServiceUnavailable, upload.MaxQueueWait)
 		for range 4 {
 			accepted = append(accepted, put())
 		}

@@ -2,12 +2,9 @@ package symhttp
 
 import (
 	"context"
-	"time"
-)
 
-// maxUploadWait is how long an upload waits for a slot. It is just below the default timeout of common proxies, so that the client
-// receives the node's explanation.
-const maxUploadWait = 55 * time.Second
+	"symkeep/internal/api/upload"
+)
 
 // uploadSlots limits the uploads in progress. Further uploads wait in order of arrival. Their bodies are not read in the meantime,
 // so TCP flow control pauses the clients.
@@ -20,7 +17,7 @@ func newUploadSlots(cfg Config) uploadSlots {
 	return uploadSlots{running: make(chan struct{}, cfg.MaxUploads), waiting: make(chan struct{}, cfg.MaxConns/4)}
 }
 
-// acquire takes a slot. It returns false if the queue is full, or if ctx or maxUploadWait ends the wait.
+// acquire takes a slot. It returns false if the queue is full, or if ctx or upload.MaxQueueWait ends the wait.
 func (u uploadSlots) acquire(ctx context.Context) bool {
 	select {
 	case u.running <- struct{}{}:
@@ -33,7 +30,7 @@ func (u uploadSlots) acquire(ctx context.Context) bool {
 	default:
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxUploadWait)
+	ctx, cancel := context.WithTimeout(ctx, upload.MaxQueueWait)
 	defer cancel()
 	select {
 	case u.running <- struct{}{}:

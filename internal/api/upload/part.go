@@ -12,6 +12,9 @@ const (
 	MaxPartRaw   = 16 << 20  // after decompression
 )
 
+// MaxQueueWait is how long a busy node makes an upload wait before it rejects it. A client should wait longer for a response.
+const MaxQueueWait = 90 * time.Second
+
 // An Encoding is the format of the file data in a part.
 type Encoding string
 
@@ -45,7 +48,7 @@ type Progress struct {
 	OtherSender bool `json:"other_sender,omitempty"`
 	// Busy means that the node cannot start another large upload now. The client should ask again later.
 	Busy bool `json:"busy,omitempty"`
-	// Contended is set for a stored blob that several files list, so another push may be uploading the same files.
+	// Contended means that this part completed a blob that several files list, so another push may have more files in common.
 	Contended bool `json:"contended,omitempty"`
 	// Started is when Node was first asked to collect the blob. It is used only between nodes.
 	Started time.Time `json:"started,omitzero"`

@@ -517,6 +517,10 @@ func testPushInterrupted(t *testing.T, proto protocol) {
 	if !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) || stopped.Committed || stopped.Package != r.Package || stopped.Done != int64(len(large)) {
 		t.Fatalf("Push = %+v, %v, want an Interrupted that counts the large file alone", r, err)
 	}
+	eventually(t, "the catalog lists the large file", func() bool { // receipts are recorded in the background
+		state, err := c.client.UploadState(t.Context(), api.Sending{Package: r.Package, Digest: sha256.Sum256(large), Size: int64(len(large))})
+		return err == nil && state.Complete
+	})
 	_, before := c.uploaded()
 	r, err = agent.Push(t.Context(), cfg, c.servers(), &events{})
 	if err != nil || r.Verdict != catalog.Good || statuses(r)["large.sym"] != api.FileDeduplicated {

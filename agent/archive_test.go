@@ -157,14 +157,14 @@ func TestCheckRefusesArchives(t *testing.T) {
 	for name, tt := range map[string]struct {
 		content, file, code, text string
 	}{
-		"cut.zip":   {good[:len(good)-20], "cut.zip", "GEN-CONTAINER", "damaged"},
-		"bomb.zip":  {zeros, "bomb.zip", "GEN-CONTAINER", "at most 200 are accepted"},
-		"slip.zip":  {zipped(t, map[string]string{"../../a.sym": string(sym("a", 1, 0))}), "slip.zip/../../a.sym", "GEN-NAME", "only dots"},
+		"cut.zip":   {good[:len(good)-20], "cut.zip", "GEN-CONTAINER", "corrupt"},
+		"bomb.zip":  {zeros, "bomb.zip", "GEN-CONTAINER", "the limit is 200"},
+		"slip.zip":  {zipped(t, map[string]string{"../../a.sym": string(sym("a", 1, 0))}), "slip.zip/../../a.sym", "GEN-NAME", "only of dots"},
 		"drive.zip": {zipped(t, map[string]string{`C:\a.sym`: string(sym("a", 1, 0))}), "drive.zip/C:/a.sym", "GEN-NAME", "colon"},
-		"a.7z":      {"7z\xbc\xaf\x27\x1c" + strings.Repeat("\x00", 40), "a.7z", "GEN-CONTAINER", "unfinished archive"},
+		"a.7z":      {"7z\xbc\xaf\x27\x1c" + strings.Repeat("\x00", 40), "a.7z", "GEN-CONTAINER", "may be incomplete"},
 		"empty.pd_": {zipped(t, map[string]string{"README": "text"}), "empty.pd_", "GEN-CONTAINER", "no symbol file"},
 		"app.pdb":   {good, "app.pdb", "GEN-CONTAINER", "an archive (zip)"},
-		"cut.gz":    {"\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x01\x02", "cut.gz", "GEN-COMPRESSED", "damaged"},
+		"cut.gz":    {"\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x01\x02", "cut.gz", "GEN-COMPRESSED", "corrupt"},
 	} {
 		path := filepath.Join(tree(t, map[string]string{name: tt.content}), name)
 		r, _ := checked(t, path)

@@ -43,7 +43,7 @@ func TestPatterns(t *testing.T) {
 		}
 	}
 	for pattern, want := range map[string]string{
-		"b/**/*.pdb": "the pattern matches nothing", "none/**/*.sym": "there is no folder none", "top.sym/*": "there is no folder top.sym",
+		"b/**/*.pdb": "the pattern matches no files", "none/**/*.sym": "directory none does not exist", "top.sym/*": "directory top.sym does not exist",
 	} {
 		_, err := excluding(t, &events{}, nil, "top.sym", pattern)
 		if !errors.Is(err, agent.ErrUsage) || !strings.Contains(err.Error(), pattern+": ") || !strings.Contains(err.Error(), want) {

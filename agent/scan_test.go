@@ -163,14 +163,14 @@ func TestScanRefuses(t *testing.T) {
 	}{
 		{"no argument", nil, nil, true, "no PATH"},
 		{"empty argument", nil, []string{""}, true, "PATH is empty"},
-		{"missing path", nil, []string{"nope"}, true, "nope: no such file or folder"},
-		{"a link to nothing that looks like a pattern", map[string]string{"a*": "->nothing"}, []string{"a*"}, true, "a*: no such file or folder"},
-		{"a pattern of nothing", map[string]string{"a.sym": foo}, []string{"*.pdb"}, true, "*.pdb: no file or folder is called like that"},
+		{"missing path", nil, []string{"nope"}, true, "nope: no such file or directory"},
+		{"a link to nothing that looks like a pattern", map[string]string{"a*": "->nothing"}, []string{"a*"}, true, "a*: no such file or directory"},
+		{"a pattern of nothing", map[string]string{"a.sym": foo}, []string{"*.pdb"}, true, "*.pdb: the pattern matches no files"},
 		{"empty folder", map[string]string{"d/e/f/.keep": "->nothing"}, []string{"d"}, true, "no files found"},
 		{"nothing but others", map[string]string{"d/a.txt": "hi"}, []string{"d"}, true, "1 files, but no symbol files"},
-		{"a symbol link to nothing", map[string]string{"d/a.pdb": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "link to nothing under the name of a symbol file"},
-		{"a debug link to nothing", map[string]string{"d/liba.so.1.debug": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "link to nothing under the name of a symbol file"},
-		{"a symbol link to itself", map[string]string{"d/a.pdb": "->a.pdb", "d/b.sym": foo}, []string{"d"}, false, "link to nothing under the name of a symbol file"},
+		{"a symbol link to nothing", map[string]string{"d/a.pdb": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},
+		{"a debug link to nothing", map[string]string{"d/liba.so.1.debug": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},
+		{"a symbol link to itself", map[string]string{"d/a.pdb": "->a.pdb", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},
 		{"names that stay equal", map[string]string{"d/a.sym": foo, "a.sym": foo + "\n"}, []string{"d", "d/../a.sym"}, true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -265,7 +265,7 @@ func TestScanUnreadable(t *testing.T) {
 	if err := os.Chmod(filepath.Join(dir, "b.sym"), 0); err != nil {
 		t.Fatal(err)
 	}
-	want := "make it readable or leave it out"
+	want := "make it readable or skip it"
 	if os.Geteuid() == 0 { // may read everything but a link in a circle
 		if err := errors.Join(os.Remove(filepath.Join(dir, "b.sym")), os.Symlink("b.sym", filepath.Join(dir, "b.sym"))); err != nil {
 			t.Fatal(err)
@@ -397,7 +397,7 @@ func TestScanRefusesEqualPaths(t *testing.T) {
 	dir := tree(t, map[string]string{"w/a/f.sym": string(sym("f", 1, 0)), "a/f.sym": string(sym("f", 2, 0))})
 	t.Chdir(filepath.Join(dir, "w"))
 	_, err := scan(t, t.Context(), []string{"a", "../a"}, 0, &events{})
-	if !errors.Is(err, agent.ErrUsage) || !strings.Contains(err.Error(), `would both be "a/f.sym"`) {
+	if !errors.Is(err, agent.ErrUsage) || !strings.Contains(err.Error(), `would both be stored as "a/f.sym"`) {
 		t.Errorf("Scan = %v, want an ErrUsage that names a/f.sym", err)
 	}
 }

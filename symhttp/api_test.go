@@ -320,25 +320,25 @@ func TestCallErrors(t *testing.T) {
 		{"no route below", "GET", "/api/v1/packages/" + id + "/nope", "", 404, "no such route"},
 		{"other version", "GET", "/api/v2/packages", "", 404, "no such route"},
 		{"trailing slash", "GET", "/api/v1/packages/", "", 404, "no such route"},
-		{"short id", "GET", "/api/v1/packages/01JD", "", 400, "26 characters"},
+		{"short id", "GET", "/api/v1/packages/01JD", "", 400, "26 letters and digits"},
 		{"traversal", "GET", "/api/v1/packages/../../etc/passwd", "", 404, "no such route"},
-		{"escaped traversal", "GET", "/api/v1/packages/%2e%2e%2f%2e%2e%2fetc%2fpasswd", "", 400, "26 characters"},
+		{"escaped traversal", "GET", "/api/v1/packages/%2e%2e%2f%2e%2e%2fetc%2fpasswd", "", 400, "26 letters and digits"},
 		{"wait", "GET", "/api/v1/packages/" + id + "?wait=soon", "", 400, "30s"},
 		{"negative wait", "GET", "/api/v1/packages/" + id + "?wait=-1s", "", 400, "30s"},
 		{"after", "GET", "/api/v1/packages/" + id + "/files?after=x", "", 400, "after"},
 		{"limit", "GET", "/api/v1/packages?limit=501", "", 400, "1 to 500"},
-		{"state", "GET", "/api/v1/packages?state=nice", "", 400, "no such state"},
-		{"label", "GET", "/api/v1/packages?label=main", "", 400, "wanted KEY=VALUE"},
-		{"label twice", "GET", "/api/v1/packages?label=a=b&label=a=c", "", 400, "each key once"},
-		{"before", "GET", "/api/v1/packages?before=1", "", 400, "26 characters"},
-		{"find nothing", "GET", "/api/v1/find", "", 400, "query of 0 bytes"},
-		{"find a long name", "GET", "/api/v1/find?q=a&name=" + strings.Repeat("x", 256), "", 400, "name of 256 bytes"},
+		{"state", "GET", "/api/v1/packages?state=nice", "", 400, "unknown package state"},
+		{"label", "GET", "/api/v1/packages?label=main", "", 400, "expected KEY=VALUE"},
+		{"label twice", "GET", "/api/v1/packages?label=a=b&label=a=c", "", 400, "each key used only once"},
+		{"before", "GET", "/api/v1/packages?before=1", "", 400, "26 letters and digits"},
+		{"find nothing", "GET", "/api/v1/find", "", 400, "query is 0 bytes"},
+		{"find a long name", "GET", "/api/v1/find?q=a&name=" + strings.Repeat("x", 256), "", 400, "name is 256 bytes"},
 		{"find no queries", "POST", "/api/v1/find", "{}", 400, "0 queries"},
-		{"find one nothing", "POST", "/api/v1/find", `{"queries":[{"q":"a"},{}]}`, 400, "query of 0 bytes"},
+		{"find one nothing", "POST", "/api/v1/find", `{"queries":[{"q":"a"},{}]}`, 400, "query is 0 bytes"},
 		{"find too many", "POST", "/api/v1/find", `{"queries":[` + strings.Repeat(`{"q":"a"},`, api.MaxFindQueries) + `{"q":"a"}]}`, 400, "201 queries"},
 		{"join nobody", "POST", "/api/v1/cluster/join", "{}", 400, "0 gossip addresses"},
-		{"remove nobody", "POST", "/api/v1/cluster/remove", "{}", 400, "no node named"},
-		{"maintain nobody", "POST", "/api/v1/cluster/maintenance", `{"for_ms":1}`, 400, "no node named"},
+		{"remove nobody", "POST", "/api/v1/cluster/remove", "{}", 400, "no node specified"},
+		{"maintain nobody", "POST", "/api/v1/cluster/maintenance", `{"for_ms":1}`, 400, "no node specified"},
 		{"plan nothing", "POST", "/api/v1/cluster/layout/plan", "", 400, "empty"},
 		{"weights of text", "POST", "/api/v1/cluster/layout/apply", `{"weights":{"a":"b"}}`, 400, "weights"},
 		{"clear by GET", "GET", "/api/v1/cluster/alarms/clear", "", 405, "POST"},
@@ -394,7 +394,7 @@ func TestBodyLimits(t *testing.T) {
 	body := `{"files":[` + strings.TrimSuffix(string(files), ",") + `]}`
 	c := dial(t, addr)
 	c.send(t, request("POST", "/api/v1/packages/"+string(packageID)+"/files", fmt.Sprintf("Content-Length: %d", len(body)))+body)
-	if a, err := c.receive("POST"); err != nil || a.StatusCode != 400 || !strings.Contains(string(a.body), "at most 500") {
+	if a, err := c.receive("POST"); err != nil || a.StatusCode != 400 || !strings.Contains(string(a.body), "the limit is 500") {
 		t.Errorf("too many files: %v %s, %v, want 400", a.Response, a.body, err)
 	}
 	chunked := dial(t, addr) // small chunked bodies are fine

@@ -46,7 +46,7 @@ func TestGoProfiles(t *testing.T) {
 		{"cpu?seconds=61", 400, "from 1 to 60"},
 		{"cpu?seconds=0", 400, "from 1 to 60"},
 		{"heap?seconds=1", 400, "-base"},
-		{"cmdline", 400, "wanted cpu, heap"},
+		{"cmdline", 400, "expected cpu, heap"},
 	} {
 		if a := ask(t, addr, "GET", "/api/v1/pprof/"+tt.kind, bearer(operator)); a.StatusCode != tt.status || !strings.Contains(string(a.body), tt.says) {
 			t.Errorf("GET %s = %d %s, want %d with %q", tt.kind, a.StatusCode, a.body, tt.status, tt.says)

@@ -53,7 +53,7 @@ func TestBadList(t *testing.T) {
 		{"{" + entry("a", "a"), "not a JSON object"},
 		{"{}", "no symbol file"},
 		{`{"12":{"name":"a"}}`, `checksum "12": expected 40 hex digits`},
-		{"{" + entry("..", "a") + "}", "only dots"},
+		{"{" + entry("..", "a") + "}", "only of dots"},
 		{"{" + chunks("a", 0) + "}", "has 0 chunks"},
 		{"{" + chunks("a", 8193) + "}", "expected 1 to 8192"},
 		{"{" + strings.Repeat(chunks("a", 8000)+",", 7) + entry("a", "a") + "}", "more than 50000 chunks"},

@@ -408,6 +408,7 @@ func TestUploadLimit(t *testing.T) {
 		expect := func(what string, c *conn, status int, wait time.Duration) {
 			t.Helper()
 			began := time.Now()
+			c.SetDeadline(began.Add(hangLimit))
 			response, err := c.receive("PUT")
 			if took := time.Since(began).Round(time.Second); err != nil || response.StatusCode != status || took != wait {
 				t.Errorf("%s = %v, %v after %s, want %d after %s", what, response.Response, err, took, status, wait)

@@ -116,10 +116,14 @@ func (cl *Classifier) classifyPlace(p api.Place) call {
 
 // markMainPackage reclassifies the package that contains main as application code. `cargo install` and `go install` build the program
 // itself in the package cache, where it would otherwise look like a dependency.
+//
+// In C and C++, frameworks such as GoogleTest provide main too, so it only counts if the stack has no other application code.
 func markMainPackage(calls []call) {
+	hasApplicationSource := slices.ContainsFunc(calls, func(c call) bool { return c.origin == originApplication && c.File != "" })
 	mainDirs := map[string]bool{}
 	for _, c := range calls {
-		if c.packageDir != "" && isInMainPackage(c) {
+		isFrameworkMain := c.name == "main" && hasApplicationSource && !strings.HasSuffix(c.File, ".rs")
+		if c.packageDir != "" && isInMainPackage(c) && !isFrameworkMain {
 			mainDirs[c.packageDir] = true
 		}
 	}

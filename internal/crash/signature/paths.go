@@ -24,14 +24,14 @@ var (
 		// Windows
 		"/vc/tools/msvc/", "/vctools/crt/", "minkernel/crts/", "/windows kits/", "/mingw-w64-crt/", "mingw32/include/", "/mingw-w64/include/",
 		// Rust. The crates that its standard library uses are in /rust/deps.
-		"/rustc/", "/rustc-1.", "/rust/deps/", "/rustlib/src/", "library/core/src/", "library/std/src/", "library/alloc/src/",
+		"/rustc/", "/rustc-1.", "/rust/deps/", "/rustlib/src/",
 		// Go and Swift
 		"runtime/cgo/", "golang.org/toolchain@", "/stdlib/public/",
 	}
 
-	// runtimeFile matches glibc, musl, Zig's standard library and the assembly code of Go's runtime.
+	// runtimeFile matches glibc, musl, the Zig and Rust standard libraries, and the assembly code of Go's runtime.
 	runtimeFile = lazyre.New(`(?:^|/)glibc-2\.[^/]+/[a-z_-]+/[^/]+\.c$|(?:^|/)musl(?:-1\.[\d.]+|/src/[^/]+)/(?:src/\w+|arch/\w+|crt|ldso)/|` +
-		`(?:^|/)(?:lib|zig)/(?:std|compiler_rt)/.*\.zig$|runtime/.*\.s$`)
+		`(?:^|/)(?:lib|zig)/(?:std|compiler_rt)/.*\.zig$|library/(?:core|std|alloc)/src/.*\.rs$|runtime/.*\.s$`)
 
 	goStandardFunction = lazyre.New(`^` + goPackages + `[./]`)
 	goStandardFile     = lazyre.New(`(?:^|/)` + goPackages + `/.*\.(?:go|s)$`) // -trimpath removes GOROOT/src

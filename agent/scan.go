@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 )
 
@@ -353,7 +354,7 @@ func (s *scanner) summary(paths []string) error {
 	case len(s.files) == 0:
 		return fmt.Errorf("%s: no files found: %w", strings.Join(paths, ", "), ErrUsage)
 	case e.Files == 0:
-		return nothingError{fmt.Errorf("nothing to push: %s: found %d files, but no symbol files or executables: %w", strings.Join(paths, ", "), e.Ignored, ErrUsage)}
+		return nothingError{fmt.Errorf("nothing to push: %s: found %s, but no symbol files or executables: %w", strings.Join(paths, ", "), render.Count(e.Ignored, "file"), ErrUsage)}
 	case e.Files > catalog.MaxFiles:
 		return fmt.Errorf("found %d files, but a package can contain at most %d: split them across several pushes: %w", e.Files, catalog.MaxFiles, ErrUsage)
 	}

@@ -167,7 +167,7 @@ func TestScanRefuses(t *testing.T) {
 		{"a link to nothing that looks like a pattern", map[string]string{"a*": "->nothing"}, []string{"a*"}, true, "a*: no such file or directory"},
 		{"a pattern of nothing", map[string]string{"a.sym": foo}, []string{"*.pdb"}, true, "*.pdb: the pattern matches no files"},
 		{"empty folder", map[string]string{"d/e/f/.keep": "->nothing"}, []string{"d"}, true, "no files found"},
-		{"nothing but others", map[string]string{"d/a.txt": "hi"}, []string{"d"}, true, "1 files, but no symbol files"},
+		{"nothing but others", map[string]string{"d/a.txt": "hi"}, []string{"d"}, true, "1 file, but no symbol files"},
 		{"a symbol link to nothing", map[string]string{"d/a.pdb": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},
 		{"a debug link to nothing", map[string]string{"d/liba.so.1.debug": "->nothing", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},
 		{"a symbol link to itself", map[string]string{"d/a.pdb": "->a.pdb", "d/b.sym": foo}, []string{"d"}, false, "this symbol file is a broken symbolic link"},

@@ -148,7 +148,7 @@ func CrashTime(i api.CrashInfo) string {
 	case !i.Time.IsZero():
 		return Stamp(i.Time)
 	case !i.FileTime.IsZero():
-		return "file of " + Stamp(i.FileTime)
+		return "file dated " + Stamp(i.FileTime)
 	}
 	return ""
 }

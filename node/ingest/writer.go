@@ -117,7 +117,7 @@ func (p *packedWriter) Abort() {}
 // clientError wraps catalog.ErrInvalid if the packed file is wrong.
 func (p *packedWriter) clientError(err error) error {
 	if errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) {
-		return fmt.Errorf("file %q: the compressed file is corrupt: %v: upload the file uncompressed: %w", p.file.Path, err, catalog.ErrInvalid)
+		return fmt.Errorf("file %q: %v: upload the file uncompressed: %w", p.file.Path, err, catalog.ErrInvalid)
 	}
 	return err
 }

@@ -35,6 +35,8 @@ type partRequest struct {
 	err      error
 }
 
+// run uploads the file from p.start.Offset in concurrent parts, and handles the responses in order. It returns nil once the server has
+// stored the file, and errOtherSender if the caller should wait for another client that is uploading it.
 func (p *pipeline) run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -175,6 +177,7 @@ func (p *pipeline) put(ctx context.Context, r *partRequest) (blob.Progress, erro
 // errLost means that a node no longer has parts that it had accepted, for example after a restart.
 var errLost = fmt.Errorf("the node has lost earlier parts: %w", catalog.ErrUnavailable)
 
+// lostError wraps errLost with the server's address and the file's path.
 func (p *pipeline) lostError() error {
 	return fmt.Errorf("%s: %s: %w", p.server.Base(), p.file.Path, errLost)
 }

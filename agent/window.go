@@ -35,6 +35,7 @@ type window struct {
 	running    int   // requests in flight
 }
 
+// newWindow sizes a window for the given number of parallel uploads. The longer the round trip, the further the window may grow.
 func newWindow(uploads int, roundTrip time.Duration) *window {
 	w := &window{
 		baseSize:     int64(uploads) * blob.MaxPartBytes,
@@ -70,6 +71,7 @@ func (w *window) acquire(ctx context.Context, bytes int) (release func(error), e
 	return func(err error) { w.release(weight, time.Since(began), err) }, nil
 }
 
+// tryAcquire reserves one request and weight bytes without blocking, and reports whether they fit.
 func (w *window) tryAcquire(weight int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -81,6 +83,8 @@ func (w *window) tryAcquire(weight int64) bool {
 	return true
 }
 
+// release frees the weight bytes of a finished request and wakes a waiting sender. It also resizes the window: a fast success grows
+// it, a very slow request shrinks it, and anything else moves it toward baseSize.
 func (w *window) release(weight int64, took time.Duration, err error) {
 	w.mu.Lock()
 	w.running--

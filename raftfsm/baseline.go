@@ -44,6 +44,7 @@ func (c RecordInventory) apply(s *state) (any, error) {
 	return nil, nil
 }
 
+// checkRelease validates the product name and the version string.
 func checkRelease(product, version string) error {
 	return errors.Join(catalog.CheckText("product", product, catalog.MaxText), catalog.CheckText("version", version, catalog.MaxText))
 }

@@ -22,6 +22,7 @@ func (c ChangeAcceptances) key(a catalog.Acceptance) []byte {
 	return schema.ReleaseKey(schema.ReleaseAcceptance, c.Product, a.Key())
 }
 
+// level returns the feature level that the cluster needs to apply the command.
 func (c ChangeAcceptances) level() int {
 	if slices.ContainsFunc(c.Acceptances, catalog.Acceptance.Scoped) {
 		return FeatureReleases
@@ -108,6 +109,7 @@ func (c RecordGaps) apply(s *state) (any, error) {
 	return nil, nil
 }
 
+// putGapList stores list under its digest, or deletes it if no version refers to it anymore.
 func (s *state) putGapList(digest []byte, list schema.GapList) {
 	key := schema.ReleaseKey(schema.ReleaseList, string(digest))
 	if list.Versions == 0 {

@@ -39,6 +39,8 @@ func (c RestoreKeys) apply(s *state) (any, error) {
 	return nil, nil
 }
 
+// restoreFile gives a file back the keys and ranks in rep that it lost to another product with the same ID. It updates the lookup rows
+// and removes the warnings about the loss.
 func (s *state) restoreFile(r *schema.PackageRow, rep catalog.FileReport) {
 	f := schema.FileByNo(s.tx, r.ID, rep.No)
 	owner := s.removeDemotion(r, rep.No)

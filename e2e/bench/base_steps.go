@@ -66,6 +66,7 @@ func prepareSteps(ctx context.Context, cfg config) ([]sequence, error) {
 	}, nil
 }
 
+// pushing returns an action that pushes paths to the node.
 func pushing(paths ...string) action {
 	return func(ctx context.Context, n *node) error {
 		_, err := n.pushWith(ctx, paths...)
@@ -73,10 +74,12 @@ func pushing(paths ...string) action {
 	}
 }
 
+// requesting returns an action that sends the GET requests r to the node.
 func requesting(r requests) action {
 	return func(ctx context.Context, n *node) error { return getMany(ctx, n.addr, r) }
 }
 
+// repeating returns an action that calls run count times, and stops at the first error.
 func repeating(count int, run action) action {
 	return func(ctx context.Context, n *node) error {
 		for range count {

@@ -40,6 +40,7 @@ func (l *link) during(addr string, work func(url string) error) error {
 	return work("http://" + listener.Addr().String())
 }
 
+// relay proxies client to addr with the link's latency. Only the client's uploads are rate-limited.
 func (l *link) relay(client net.Conn, addr string) {
 	defer client.Close()
 	time.Sleep(l.roundTrip)

@@ -62,6 +62,7 @@ func nightly(ctx context.Context, cfg config, t *table) error {
 	return nil
 }
 
+// startNodes starts one node with the current binary and one with the previous binary, and waits until they accept pushes.
 func (b *nightlyBench) startNodes(ctx context.Context) error {
 	for i, bin := range []string{b.cfg.bin, b.cfg.previous} {
 		n, err := startNode(ctx, config{bin: bin, dir: b.cfg.dir}, fmt.Sprint("n", i), "")
@@ -76,6 +77,7 @@ func (b *nightlyBench) startNodes(ctx context.Context) error {
 	return nil
 }
 
+// sources measures pushes of successive builds of libc with its source files.
 func (b *nightlyBench) sources(ctx context.Context) error {
 	if err := b.tree.addLibc(); err != nil {
 		return err
@@ -86,6 +88,7 @@ func (b *nightlyBench) sources(ctx context.Context) error {
 	return b.measureSeries(ctx, "relinked libc with its sources", 0.25)
 }
 
+// binaries measures pushes of successive builds of 2,000 modules.
 func (b *nightlyBench) binaries(ctx context.Context) error {
 	if err := b.tree.addModules(2000); err != nil {
 		return err
@@ -146,6 +149,7 @@ func (b *nightlyBench) measurePush(ctx context.Context, n *node) (cpuSeconds, by
 	return used.nodes + used.later, float64(after.WChar - before.WChar), err
 }
 
+// report adds a table row labeled work that compares the current binary's samples, results[0], with the previous binary's.
 func (b *nightlyBench) report(work, unit string, results [2][]float64) {
 	b.table.add(line{
 		work:   work,

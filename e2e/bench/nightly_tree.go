@@ -127,6 +127,8 @@ func (t *buildTree) rebuild() error {
 	return nil
 }
 
+// pickChanged returns the indexes of the files that the next build modifies: a random changedShare of the given number of files,
+// rounded up.
 func (t *buildTree) pickChanged(files int) []int {
 	count := int(math.Ceil(changedShare * float64(files)))
 	return t.random.Perm(files)[:count]

@@ -44,6 +44,7 @@ func plantedBugs(ctx context.Context, cfg config, t *table) error {
 	return nil
 }
 
+// scoreProduct pushes every build of p to n, has n group the crash dumps, and adds the accuracy of the result to s.
 func scoreProduct(ctx context.Context, n *node, p planted.Product, s *planted.Score) error {
 	for version, files := range p.Files {
 		push := []string{"push", "--server", n.url(), "--product", p.Name, "--version", strconv.Itoa(version)}
@@ -64,6 +65,7 @@ func scoreProduct(ctx context.Context, n *node, p planted.Product, s *planted.Sc
 	return s.Add(p.Bugs, answer.CrashGroups)
 }
 
+// addScore adds a row to t that checks s against the accuracy targets, and prints each wrong result to stderr.
 func addScore(t *table, set planted.Set, s *planted.Score) {
 	for _, fault := range s.Faults {
 		fmt.Fprintf(os.Stderr, "bench: the %s bug %s\n", set, fault)

@@ -50,6 +50,7 @@ func (b *blankingCheck) wrap(cli stackReader) stackReader {
 	}
 }
 
+// withoutBlanking symbolicates the dump at path with its stack memory left intact, as a reference for the comparison.
 func (b *blankingCheck) withoutBlanking(ctx context.Context, path string) (api.Stacks, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -67,6 +68,7 @@ func (b *blankingCheck) withoutBlanking(ctx context.Context, path string) (api.S
 	return b.client.Symbolicate(ctx, crash)
 }
 
+// line returns the row for the results table. Its check fails if any stack trace differed.
 func (b *blankingCheck) line() line {
 	return line{
 		work:   "stacks: with and without blanking of stack memory",

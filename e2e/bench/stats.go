@@ -36,7 +36,8 @@ func quotients(a, b []float64) []float64 {
 	return q
 }
 
-// A change compares one time of a step with the base. The control is a second run of the base, so it differs only by noise.
+// A change compares one timing of a benchmark step between the current binary and an earlier one, the base. The control is a second
+// run of the base, so it differs only by noise.
 type change struct {
 	what                   string
 	current, base, control []float64 // seconds, by pair
@@ -52,10 +53,15 @@ const (
 	slower    verdict = "SLOWER"
 )
 
+// againstBase returns the ratio of the current time to the base time. Above 1, the current binary is slower.
 func (c change) againstBase() interval { return summarize(quotients(c.current, c.base)) }
 
+// noise returns the ratio between two runs of the base binary, which would be 1 without measurement noise.
 func (c change) noise() interval { return summarize(quotients(c.control, c.base)) }
 
+// verdict classifies the confidence interval of the ratio to the base. The result is slower if the whole interval exceeds both the
+// tolerance and the noise. Otherwise it is tooNoisy if the noise exceeds the tolerance, notSlower if the interval does not, and
+// unclear if the interval includes the tolerance.
 func (c change) verdict() verdict {
 	got, noise := c.againstBase(), c.noise()
 	switch {

@@ -17,6 +17,7 @@ const deepCrash = "import os\ndef f(n): list(map(f, [n - 1])) if n else os.abort
 // A pythonCrash has the paths of a core dump, and of the modules in its stack.
 type pythonCrash struct{ core, python, libc string }
 
+// crashPython crashes the interpreter python under gdb, saves a core dump in dir, and locates the system's libc.
 func crashPython(ctx context.Context, dir, python string) (pythonCrash, error) {
 	c := pythonCrash{core: filepath.Join(dir, "python.core"), python: python}
 	gdb := offline(ctx, "gdb", "-nx", "-batch", "-ex", "run", "-ex", "gcore "+c.core, "--args", python, "-c", deepCrash)
@@ -42,6 +43,7 @@ func (c pythonCrash) symbolicate(ctx context.Context, n *node) error {
 	return wantWholeStack(n.client(ctx, "symbolicate", "--server", n.url(), c.core))
 }
 
+// wantWholeStack runs cmd, and returns an error unless it succeeds and prints a stack trace that reaches Python's main function.
 func wantWholeStack(cmd *exec.Cmd) error {
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "Py_BytesMain") {
 		return fmt.Errorf("%s does not reach the start of the stack: %v: %s", cmd, err, out)

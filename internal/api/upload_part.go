@@ -46,6 +46,7 @@ func (c *Client) SendPart(ctx context.Context, p upload.Part, body PartBody) (up
 	return c.doPart(req, p)
 }
 
+// doPart sends req with the header for p's encoding, and returns the upload progress that the server reports.
 func (c *Client) doPart(req *http.Request, p upload.Part) (out upload.Progress, err error) {
 	req.Header.Set(HeaderUploadPart, string(p.Encoding))
 	resp, err := c.do(req)

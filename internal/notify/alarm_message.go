@@ -78,6 +78,7 @@ func (m alarmMessage) id() string {
 	return fmt.Sprintf("%d.%s@%s", m.notice.Seq, m.notice.Kind, m.cluster.ID)
 }
 
+// link returns the URL of the web UI's Cluster page.
 func (m alarmMessage) link() string { return m.cluster.page("cluster") }
 
 func (m alarmMessage) statusCommand() string { return m.cluster.command("symkeep cluster status") }

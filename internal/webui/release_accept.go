@@ -79,6 +79,7 @@ type acceptanceView struct {
 // maxSingleAcceptances is the number of acceptances per version above which they are summarized in one row.
 const maxSingleAcceptances = 20
 
+// acceptanceViews returns one row per accepted gap, but a single summary row for a version with more than maxSingleAcceptances.
 func acceptanceViews(all []catalog.Acceptance) (views []acceptanceView) {
 	patterns := map[string][]string{} // by version
 	summarized := map[string]bool{}

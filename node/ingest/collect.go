@@ -192,4 +192,5 @@ func (w *blockWriter) Write(blocks []byte) (int, error) {
 	return w.Assembler.Write(blocks)
 }
 
+// check implements blobWriter. It has nothing to do, because Write verifies the blocks.
 func (*blockWriter) check() (bool, error) { return false, nil }

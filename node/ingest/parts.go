@@ -106,6 +106,7 @@ func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File,
 	return g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
 }
 
+// storedProgress returns the response that tells a client that f is already stored completely.
 func (g *Ingester) storedProgress(f catalog.File) upload.Progress {
 	return upload.Progress{Node: g.self, Offset: f.Size, Stored: true}
 }

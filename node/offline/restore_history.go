@@ -122,6 +122,7 @@ func (r *restore) preferUnlinked(ctx context.Context, l catalog.ChainLink) (cata
 	return l, nil
 }
 
+// tmp returns the path of the directory for temporary files.
 func (r *restore) tmp() string { return filepath.Join(r.cfg.DataDir, "tmp") }
 
 // reportOtherBackups adds to the result what other clusters have left in the bucket: an objection, kept backups, and backups with

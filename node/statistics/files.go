@@ -55,6 +55,7 @@ func (n *fileCount) add(u view.Usage) {
 	}
 }
 
+// change adds files, which may be negative, to the growth of the day that was age ago. It ignores changes older than growthDays.
 func (n *fileCount) change(age time.Duration, files int64) {
 	if i := max(0, age/day); i < growthDays {
 		n.growth[i] += files

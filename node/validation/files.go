@@ -108,6 +108,7 @@ func (v *Validator) fetchFiles(ctx context.Context, files []child.File, skip fun
 	}, err
 }
 
+// fetchFile makes the contents of f available at a local path until the caller calls release.
 func (v *Validator) fetchFile(ctx context.Context, f child.File) (path string, release func(), err error) {
 	path, release, err = v.cfg.Replicator.Materialize(ctx, f.SHA256)
 	if err == nil {

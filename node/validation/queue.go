@@ -21,6 +21,7 @@ var laneLimits = [...]int64{16 << 20, 256 << 20, math.MaxInt64}
 // fileCost is the fixed overhead of checking one file, expressed in bytes of package size.
 const fileCost = 32 << 10
 
+// laneOf returns the package's size class as an index into laneLimits. Each file adds fileCost to the size.
 func laneOf(p catalog.Package) int {
 	lane, _ := slices.BinarySearch(laneLimits[:], p.Bytes+int64(p.Files)*fileCost)
 	return lane

@@ -144,6 +144,7 @@ func (r *repairer) uploadBatch(ctx context.Context) error {
 	return nil
 }
 
+// uploadBlob sends the file at path to the cluster to replace the lost blob with this digest.
 func uploadBlob(ctx context.Context, c *api.Client, digest catalog.Digest, path string) error {
 	file, err := os.Open(path)
 	if err != nil {

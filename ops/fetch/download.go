@@ -200,6 +200,7 @@ func (p *part) close() {
 	p.unlock()
 }
 
+// unlock releases and deletes the lock file, if there is one.
 func (p *part) unlock() {
 	if p.lock != nil {
 		_ = lockfile.Close(p.lock) // it has no content

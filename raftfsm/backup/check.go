@@ -35,6 +35,7 @@ func Unpack(ctx context.Context, r io.Reader, path string) (Info, error) {
 	return info, err
 }
 
+// checkFile verifies the pages and rows of the catalog database at path, and that its state matches the backup's header.
 func checkFile(ctx context.Context, path string, header Info) error {
 	if err := checkPages(ctx, path); err != nil {
 		return err
@@ -58,6 +59,7 @@ func checkFile(ctx context.Context, path string, header Info) error {
 	return integrity.Rows(ctx, tx)
 }
 
+// checkPages verifies the page structure of the bbolt file at path without opening it as a database.
 func checkPages(ctx context.Context, path string) error {
 	file, err := os.Open(path)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 // These functions return the same bytes for a compact row that the Peek functions find in its JSON form. Retention compares them
 // across packages, which may have been pushed at different feature levels.
 
+// peekCompactReport implements PeekReport for a file row in the compact encoding.
 func peekCompactReport(v []byte) (kind, debugID, quality []byte) {
 	r, err := filefacts.Summary(v[FileHeadLen:])
 	panicIfMalformed(err)
@@ -27,6 +28,7 @@ func peekCompactReport(v []byte) (kind, debugID, quality []byte) {
 	return []byte(r.Kind), []byte(firstID), quality
 }
 
+// peekCompactPlatform implements PeekPlatform for a file row in the compact encoding.
 func peekCompactPlatform(v []byte) (kind, arch []byte) {
 	r, err := filefacts.Summary(v[FileHeadLen:])
 	panicIfMalformed(err)
@@ -37,6 +39,7 @@ func peekCompactPlatform(v []byte) (kind, arch []byte) {
 	return []byte(r.Kind), []byte(firstArch)
 }
 
+// peekCompactSource returns the source path in a compact file row, JSON-escaped but without the quotes.
 func peekCompactSource(v []byte) []byte {
 	_, source, err := filefacts.Paths(v[FileHeadLen:])
 	panicIfMalformed(err)

@@ -75,6 +75,7 @@ func (sel *selector) hides(c catalog.Candidate) bool {
 	return slices.ContainsFunc(sel.ownerOrder, protected) && protected(sel.resolveOwner(c.Name)) // the second test is expensive
 }
 
+// isRestricted reports whether c was pushed with a token that has no access to the product that owns its ID.
 func (sel *selector) isRestricted(c catalog.Candidate) bool {
 	return schema.IsGuest(sel.tx.Tx, schema.CandidateKey{Rank: c.Rank, Digest: c.Digest, Pkg: c.Package, No: c.File}.Encode(sel.key))
 }
@@ -107,6 +108,7 @@ type comparedFile struct {
 	restricted bool
 }
 
+// describe loads the properties by which c is compared with other candidates for the key.
 func (sel *selector) describe(c catalog.Candidate) comparedFile {
 	kind, _, list := schema.PeekReport(sel.tx.Bucket(schema.BucketFiles).Get(schema.FileKey(c.Package, c.File)))
 	quality := parseQualities(list)

@@ -52,6 +52,8 @@ func (views Views) PlanDeletion(ctx context.Context, ids []catalog.PackageID) (d
 	return d, err
 }
 
+// follow adds the blobs of the packages ids, which are to be deleted, to d. It then uses f to find the packages that depend on their
+// files.
 func (d *Deletion) follow(ctx context.Context, f *deletionTracer, ids []catalog.PackageID) error {
 	counted := map[catalog.Digest]bool{}
 	for _, id := range ids {

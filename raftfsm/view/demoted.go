@@ -43,6 +43,8 @@ func (views Views) Demoted(ctx context.Context) (ids []catalog.PackageID, err er
 	return ids, err
 }
 
+// hasDemotion reports whether any finding whose row key starts with prefix says that a file lost a lookup key or its rank because its
+// ID belongs to another product. Such findings date from before feature level 14.
 func hasDemotion(tx *bolt.Tx, prefix []byte) bool {
 	c := table.Open(tx, schema.BucketFindings)
 	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {

@@ -53,7 +53,7 @@ func (f *deletionTracer) packageOf(tx *bolt.Tx, id []byte) *goodPackage {
 	return nil
 }
 
-// addDoomed adds the keys in the row of a doomed file.
+// addDoomed records the lookup keys in the row of a file that is to be deleted.
 func (f *deletionTracer) addDoomed(tx *bolt.Tx, k, v []byte) {
 	p := f.packageOf(tx, k[:schema.PackageLen])
 	summary, ok := summarize(k, v)

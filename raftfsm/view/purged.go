@@ -71,6 +71,7 @@ func (views Views) purged(mark []byte, search func(tx *bolt.Tx, pending map[cata
 	return found
 }
 
+// storedBlock returns which readers must not get a purged file from an upstream. mark is a PurgedBlobKey or PurgedKeyKey.
 func storedBlock(tx *bolt.Tx, mark []byte) schema.PurgeBlock {
 	b := tx.Bucket(schema.BucketPrivate)
 	if b == nil {

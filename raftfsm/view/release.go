@@ -35,6 +35,7 @@ func (views Views) VersionsWithGaps(product string) (all []string, err error) {
 	return all, err
 }
 
+// eachReleaseRow calls f for each row of the releases table whose key starts with prefix. rest is the key without the prefix.
 func (views Views) eachReleaseRow(prefix []byte, f func(rest, v []byte)) error {
 	return views.viewReleases(func(b *bolt.Bucket) {
 		c := b.Cursor()

@@ -52,6 +52,8 @@ type zipDownloads struct {
 	budget  *semaphore.Weighted
 }
 
+// send streams the requested good package as a zip file. It rejects the request if the package contains too many files or the node is
+// busy with other zip downloads.
 func (h zipDownloads) send(rq *symhttp.Request) error {
 	id, err := catalog.ParsePackageID(rq.Args[0])
 	if err != nil {
@@ -170,8 +172,11 @@ type zipBody struct {
 	conn    net.Conn
 }
 
+// SupportsBodyWriteTo tells fasthttp to call WriteTo instead of Read.
 func (*zipBody) SupportsBodyWriteTo() bool { return true }
-func (*zipBody) Read([]byte) (int, error)  { return 0, errors.ErrUnsupported }
+
+// Read always fails. It exists only because fasthttp requires an io.Reader.
+func (*zipBody) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // WriteTo resets the connection after an error, because some clients and proxies treat a normal close as a complete response.
 func (b *zipBody) WriteTo(w io.Writer) (int64, error) {
@@ -186,6 +191,7 @@ func (b *zipBody) WriteTo(w io.Writer) (int64, error) {
 	return 0, err
 }
 
+// Close returns the download's share of the node's budget for concurrent zip downloads.
 func (b *zipBody) Close() error {
 	b.release()
 	return nil

@@ -36,6 +36,7 @@ type goProfiles struct {
 	snapshot sync.Mutex // allows one snapshot at a time, because each one copies all stack traces
 }
 
+// send responds with this node's CPU, heap, allocs or goroutine profile, as selected by the request path.
 func (p *goProfiles) send(rq *symhttp.Request) (err error) {
 	var profile bytes.Buffer
 	switch kind := rq.Args[0]; kind {
@@ -61,6 +62,8 @@ func (p *goProfiles) send(rq *symhttp.Request) (err error) {
 	return nil
 }
 
+// writeCPUProfile profiles the process for the duration in the request's seconds parameter. It fails if a CPU profile is already
+// running.
 func writeCPUProfile(w io.Writer, rq *symhttp.Request) error {
 	seconds, err := rq.Number("seconds", defaultCPUSeconds, 1, maxCPUSeconds)
 	if err != nil {

@@ -54,6 +54,7 @@ func (h pushes) orPart(whole symhttp.Handler, handlePart func(*symhttp.Request, 
 
 func isPart(rq *symhttp.Request) bool { return len(rq.Request.Header.Peek(api.HeaderUploadPart)) > 0 }
 
+// findParts returns how far node has received the multipart upload that p identifies.
 func findParts(rq *symhttp.Request, node partIngester, p upload.Part) (upload.Progress, error) {
 	ctx, cancel := rq.Call()
 	defer cancel()

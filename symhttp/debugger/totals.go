@@ -30,6 +30,7 @@ func isSymbolFile(l *symid.Lookup) bool {
 	return !isSource
 }
 
+// add counts a GET request for a symbol file as a download or a miss. It ignores browsers.
 func (t *totals) add(rc *fasthttp.RequestCtx, l *symid.Lookup, result lookupResult) {
 	if !isSymbolFile(l) || !rc.IsGet() || symhttp.FromBrowser(rc) {
 		return

@@ -22,6 +22,7 @@ const (
 	sigSegv    = 11
 )
 
+// signalBit returns the signal's bit in a Linux signal mask.
 func signalBit(signal uint32) uint64 { return 1 << (signal - 1) }
 
 func signalName(signal uint32) string { return cfi.SignalReason(signal, 0) }

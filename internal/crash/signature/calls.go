@@ -112,6 +112,7 @@ func looksLikeTerminate(calls []call) bool {
 // isOwn reports whether the call is in the application or one of its dependencies, as opposed to a runtime.
 func (c call) isOwn() bool { return c.origin != originRuntime }
 
+// isUnknown reports whether the frame has neither a module nor a function name.
 func (c call) isUnknown() bool { return c.frame.Module == "" && c.name == "" }
 
 // short returns the call's function, file name and line, without the parts that depend on the compiler or the build directory.

@@ -54,6 +54,7 @@ func differ(g *api.CrashGroup, scope, value func(api.GroupedCrash) string) bool 
 	})
 }
 
+// buildOf returns a label made of the crash's build name and operating system.
 func buildOf(c api.GroupedCrash) string { return c.Build.Name() + " " + c.System.OS }
 
 // lineOf returns the source location of a crash, followed by the helper function in which it happened, if any.

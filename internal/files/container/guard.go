@@ -16,6 +16,7 @@ func guard[T any](call func() (T, error)) (result T, err error) {
 // guarded wraps a third-party reader that may panic.
 type guarded struct{ r io.Reader }
 
+// Read implements io.Reader. If the wrapped reader panics, it returns a corrupt archive error instead.
 func (g guarded) Read(p []byte) (int, error) {
 	return guard(func() (int, error) { return g.r.Read(p) })
 }

@@ -196,6 +196,7 @@ func isProgram(f symfile.Format) bool {
 	return f == symfile.PE || f == symfile.ELF || f == symfile.MachO || f == symfile.FatMachO
 }
 
+// mayHaveCode reports whether f is a native binary, a WebAssembly module, or a container that this package can open.
 func mayHaveCode(f symfile.Format) bool { return isProgram(f) || f == symfile.Wasm || Opens(f) }
 
 func isShellScript(head []byte) bool {

@@ -26,6 +26,7 @@ func IsPyInstallerLauncher(r io.ReaderAt, size int64) (bool, error) {
 	return found, w.in.err
 }
 
+// isPyInstallerLauncher reports whether the file ends with a PyInstaller archive that contains only entries of pyScriptTypes.
 func (w *walk) isPyInstallerLauncher() bool {
 	at := w.search(w.size-w.tailSize(), w.tailSize(), pyInstallerMagic)
 	cookie := w.peek(at, pyCookieSize)

@@ -60,6 +60,7 @@ type checksummed struct {
 	sum, want uint32 // want is 0 if the archive records none
 }
 
+// Read implements io.Reader. It returns an error instead of io.EOF if the CRC-32 differs from c.want, unless c.want is 0.
 func (c *checksummed) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.sum = crc32.Update(c.sum, crc32.IEEETable, p[:n])

@@ -86,6 +86,7 @@ func (w *walk) checkSevenZip() (empty bool, err error) {
 	return false, h.err
 }
 
+// sevenZipHeaderLimit returns the error for a 7z header whose size exceeds the limit.
 func sevenZipHeaderLimit(size uint64) error {
 	return &LimitError{"bytes in the 7z header", zipDirectory, int64(min(size, 1<<62))}
 }

@@ -45,6 +45,7 @@ func (e *expansion) noteUnpacked(archive, member string) {
 	e.d.split[archive] = true
 }
 
+// isInstaller inspects the contents of f. It always returns false unless shipped files are being scanned.
 func (e *expansion) isInstaller(f *File) (bool, error) {
 	if !e.d.shipped {
 		return false, nil

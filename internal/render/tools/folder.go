@@ -170,6 +170,7 @@ func lldbBlocks(f Folder) []Block {
 	return blocks
 }
 
+// dsymCommands returns the lldb commands that load the folder's dSYM files.
 func (f Folder) dsymCommands() (lines []string) {
 	for _, file := range f.DSYMs {
 		lines = append(lines, "target symbols add "+quotedPath(file))

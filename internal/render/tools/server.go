@@ -45,6 +45,7 @@ const placeholder = "skd_TOKEN"
 // debuggers need a token.
 func (s Server) storeURL() string { return s.storeURLAt(s.Addresses[0]) }
 
+// storeURLAt returns the symbol store URL for a node's address, with a token placeholder if the server requires a token.
 func (s Server) storeURLAt(address string) string {
 	if s.Token {
 		return address + "/t/" + placeholder
@@ -184,6 +185,7 @@ func (s Server) samply() Guide {
 // thenRun is the instruction for tools that cannot get their files from a server.
 const thenRun = "Run this, and then the command that it prints."
 
+// fetch returns the command line that downloads the symbols for file, which is a dump or a profile.
 func (s Server) fetch(file string) string {
 	return "symkeep fetch " + file + " -o symbols --server " + shellWord(s.storeURL())
 }

@@ -106,6 +106,8 @@ func (z *ZipWriter) Finish() error {
 	return z.w.Flush()
 }
 
+// addDeflated writes an entry whose data is already compressed, and records it for the central directory. It uses ZIP64 where
+// necessary.
 func (z *ZipWriter) addDeflated(e zipEntry, deflated io.Reader) error {
 	var localExtra, centralExtra []byte
 	offset := uint32(z.offset)

@@ -9,6 +9,7 @@ type symbolVisitor struct {
 	name  string
 }
 
+// Name saves the name for the next call to Symbol. It returns 0 for an empty name and 1 otherwise.
 func (v *symbolVisitor) Name(name []byte) Text {
 	v.name = string(name)
 	return Text(min(len(name), 1))

@@ -72,6 +72,7 @@ func (o op) flatLimit() (limit uint8, ok bool) {
 	return inInfo, o.code == opTarget && o.to == toInfo
 }
 
+// flatLimits returns the upper bounds for the offsets and string indexes that attributes in u may contain.
 func (w *walker) flatLimits(u *unit) *flatLimits {
 	return &flatLimits{
 		inUnit: u.end - u.off, inStrings: w.limits[toStr].end, inInfo: w.limits[toInfo].end,

@@ -64,6 +64,7 @@ func (a *annotationReader) addDictionary(at place) {
 	}
 }
 
+// add records an annotation, unless its value is empty.
 func (a *annotationReader) add(name, value string) {
 	if value != "" {
 		a.found = append(a.found, Annotation{name, value})

@@ -105,6 +105,7 @@ func decodeException(b []byte, width int) exception {
 	return e
 }
 
+// word decodes a little-endian integer of width bytes, which is 4 or 8.
 func word(b []byte, width int) uint64 {
 	if width == 4 {
 		return uint64(le.Uint32(b))

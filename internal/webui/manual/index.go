@@ -66,6 +66,8 @@ func newIndex(m *Manual) *index {
 	return x
 }
 
+// add indexes a section, with separate weights for its text, heading, page title and defined identifiers. summary is the page's title
+// and description in the table of contents, and is empty except for the first section.
 func (x *index) add(s *section, summary string) {
 	frequencies := map[string]float64{}
 	count := func(words []word, weight float64) {

@@ -103,6 +103,7 @@ func (b *pageBuilder) addSection(n ast.Node, title string, level int) *section {
 	return s
 }
 
+// addHeading starts a section. The first heading becomes the page title, and later ones up to level 3 form the table of contents.
 func (b *pageBuilder) addHeading(n *ast.Heading) {
 	b.current = b.addSection(n, plainText(n, b.source), n.Level)
 	if b.page.Title == "" {
@@ -112,6 +113,7 @@ func (b *pageBuilder) addHeading(n *ast.Heading) {
 	}
 }
 
+// addCode makes a code block searchable, and records the flags in any help text as defined by the current section.
 func (b *pageBuilder) addCode(code string) {
 	b.current.blocks = append(b.current.blocks, code)
 	for _, match := range flagInHelp().FindAllStringSubmatch(code, -1) {
@@ -119,6 +121,8 @@ func (b *pageBuilder) addCode(code string) {
 	}
 }
 
+// addRow makes a table row searchable, and labels its cells with their column headings. A row for a finding code becomes its own
+// section.
 func (b *pageBuilder) addRow(row *tableast.TableRow) {
 	var cells []string
 	header := row.Parent().FirstChild().FirstChild()

@@ -53,6 +53,7 @@ func (m *Manual) Search(query string, limit int) []Result {
 	return results
 }
 
+// queryTerms returns the distinct search terms in words, each with its synonyms or, if it is unknown, its completions.
 func (x *index) queryTerms(words []word) []queryTerm {
 	var terms []queryTerm
 	for _, w := range words {
@@ -142,4 +143,5 @@ func (x *index) rank(terms []queryTerm, pairs []string) []candidate {
 	return matches
 }
 
+// saturate maps a term frequency to a score below 1, so that each repetition counts less, as in BM25.
 func saturate(frequency float64) float64 { return frequency / (frequency + saturation) }

@@ -32,6 +32,8 @@ const stopWords = " a about after all an and any are as at be been but by can co
 	"into is it its just many me mean much my need of on or our possible s should so some that the their them then there these they this to us " +
 	"want was way we what when where which why will with would you your "
 
+// splitWords splits text into lowercase words with their stems, omitting the stems of stop words. A word that contains punctuation
+// also keeps its spelling as an identifier.
 func splitWords(text string) []word {
 	text = spellings.Replace(" " + strings.ToLower(text) + " ")
 	isPunctuation := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }

@@ -14,6 +14,8 @@ import (
 	"symkeep/raftfsm"
 )
 
+// backupDue reports whether the bucket is writable and needs a backup now: on schedule, on request, to start the backup chain, after a
+// purge or the loss of an object, or because an incomplete backup can now be completed.
 func (s *Service) backupDue(b catalog.Bucket) bool {
 	purged := b.Chain.DueAt > 0 && s.Catalog.ClusterTime() >= b.Chain.DueAt
 	completable := b.Upload.Unsent > 0 && s.Catalog.Counts().Blobs == b.Blobs

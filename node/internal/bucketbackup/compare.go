@@ -22,6 +22,7 @@ const (
 	progressEvery = 2 * time.Second
 )
 
+// compareDue reports whether to compare the bucket with the catalog now, which happens daily and on request.
 func (s *Service) compareDue(b catalog.Bucket) bool {
 	return b.Proof.Asked > 0 || s.isDue(b.Compare, b.CompareAsked, 24*time.Hour)
 }
@@ -87,6 +88,8 @@ func (s *Service) reconcileOwnership(ctx context.Context, store *repo.Store) (bo
 	return err == nil, err
 }
 
+// verifySample compares the bucket's listing with the catalog, downloads and verifies about sampleBytes of objects at most, and
+// commits the corrections to the catalog.
 func (v *bucketScan) verifySample(ctx context.Context) error {
 	err := v.reconcileListing(ctx)
 	for bytes := int64(0); err == nil && v.run.Sampled < len(v.sample) && bytes < sampleBytes; v.run.Sampled++ {
@@ -129,6 +132,8 @@ func (v *bucketScan) verifyAll(ctx context.Context, proof catalog.BucketProof) e
 	return err
 }
 
+// verifyRows concurrently downloads and verifies the blobs in rows that are in use and recorded as being in the bucket. The caller
+// must commit the queued corrections.
 func (v *bucketScan) verifyRows(ctx context.Context, rows []catalog.Blob) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readsAtOnce)
@@ -171,6 +176,8 @@ func (v *bucketScan) checkPurgeList(ctx context.Context) error {
 	return nil
 }
 
+// countUnusable logs that the object at key must be replaced because of err. It records the key in v.run, and counts the object there
+// as archived (moved to an archive storage class) or otherwise as bad. It does not lock v.mu.
 func (v *bucketScan) countUnusable(key string, err error) {
 	v.Logger.Warn("object is unusable and will be replaced", "key", key, "err", err)
 	v.run.Key = key

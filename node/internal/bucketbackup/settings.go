@@ -107,6 +107,8 @@ func (s *Service) resumeChain(ctx context.Context, url string) (*catalog.Chain, 
 	return next.chain, err
 }
 
+// commandFor validates r and returns the Raft command that applies it to the settings in old. A URL for another location replaces the
+// bucket, unless that location contains a copy of it.
 func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetBucketRequest) (raftfsm.SetBucket, error) {
 	c := raftfsm.SetBucket{Number: old.Number, Settings: old.BucketSettings, At: s.Now().UTC()}
 	u, err := bucket.Parse(cmp.Or(r.URL, old.URL))
@@ -136,6 +138,7 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	return c, nil
 }
 
+// onlyInBucket reports whether a blob is in use and in the bucket, but has no replica on a running node.
 func (s *Service) onlyInBucket(row catalog.Blob) bool {
 	return row.InBucket && row.Refs > 0 && !slices.ContainsFunc(row.Holders, s.Cluster.Alive)
 }
@@ -182,6 +185,8 @@ func (s *Service) StartBucketProof(ctx context.Context) (api.BucketStatus, error
 	return s.startCompare(ctx, true)
 }
 
+// startCompare requests a comparison of the bucket with the catalog, without waiting for it. With all, it verifies every object, not a
+// sample.
 func (s *Service) startCompare(ctx context.Context, all bool) (st api.BucketStatus, err error) {
 	b, err := s.current(ctx)
 	if err != nil {
@@ -215,6 +220,7 @@ func (s *Service) current(ctx context.Context) (b catalog.Bucket, err error) {
 	return b, nil
 }
 
+// propose commits c through Raft, and returns the bucket status afterward.
 func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketStatus, error) {
 	_, err := s.Cluster.Propose(ctx, c)
 	return s.Status(), err

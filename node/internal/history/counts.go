@@ -45,6 +45,7 @@ func (c *dailyCounts) update(now time.Time) []api.DayDownloads {
 	return append([]api.DayDownloads{}, c.days...)
 }
 
+// readCounts loads the daily download counts saved in dir. A missing file is not an error.
 func readCounts(dir string) ([]api.DayDownloads, error) {
 	text, err := os.ReadFile(filepath.Join(dir, countsFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -63,6 +63,7 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
+// save updates the daily download counts, and writes them to disk if they have changed.
 func (s *Service) save() error {
 	days := s.counts.update(time.Now())
 	if slices.Equal(days, s.saved) {

@@ -33,6 +33,7 @@ func wasGood(row catalog.Package) bool {
 // firstGood returns the log index of the first good verdict of a version in a timeline.
 func (v *version) firstGood() uint64 { return v.pushes[0].verdict }
 
+// compareAges orders versions by their first good package, oldest first.
 func compareAges(a, b *version) int { return cmp.Compare(a.firstGood(), b.firstGood()) }
 
 // since returns the versions that first became good at or after a log index, the oldest first.

@@ -96,6 +96,7 @@ func Paths(data []byte) (path, source string, err error) {
 	return path, source, d.err
 }
 
+// hasReport consumes the format marker, and reports whether a file report is included. Any other format sets d.err.
 func (d *decoder) hasReport() bool {
 	if !IsCompact(d.data) {
 		d.fail()
@@ -103,12 +104,14 @@ func (d *decoder) hasReport() bool {
 	return d.number() == withReport
 }
 
+// paths reads the file's path and source path.
 func (d *decoder) paths() (path, source string) {
 	path = d.text()
 	d.history.addPath(path)
 	return path, d.text()
 }
 
+// summary appends the kind, architecture, qualities and IDs of r.
 func (e *encoder) summary(r *catalog.FileReport) {
 	e.text(string(r.Kind))
 	e.text(r.Arch)
@@ -125,6 +128,7 @@ func (e *encoder) summary(r *catalog.FileReport) {
 	}
 }
 
+// summary reads a report's kind, architecture, qualities and IDs.
 func (d *decoder) summary() (r catalog.FileReport) {
 	r.Kind = catalog.FileKind(d.text())
 	r.Arch = d.text()
@@ -143,6 +147,7 @@ func (d *decoder) summary() (r catalog.FileReport) {
 	return r
 }
 
+// details appends the file number, coverage and keys of r.
 func (e *encoder) details(r *catalog.FileReport) {
 	e.number(uint64(r.No))
 	e.number(r.Coverage.Code)
@@ -157,6 +162,7 @@ func (e *encoder) details(r *catalog.FileReport) {
 	}
 }
 
+// details reads the file number, coverage and keys into r. An invalid key sets d.err.
 func (d *decoder) details(r *catalog.FileReport) {
 	r.No = int(d.number())
 	r.Coverage.Code = d.number()

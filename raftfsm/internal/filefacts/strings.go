@@ -34,6 +34,7 @@ type history struct {
 	count   int
 }
 
+// add remembers s so that a repetition can be encoded as an index. It does nothing once the history is full.
 func (h *history) add(s string) {
 	if h.count < len(h.strings) {
 		h.strings[h.count] = s
@@ -54,8 +55,10 @@ type encoder struct {
 
 func (e *encoder) number(n uint64) { e.data = binary.AppendUvarint(e.data, n) }
 
+// header appends the varint that starts a string. form selects the encoding, and n is a length or an index, depending on form.
 func (e *encoder) header(form, n int) { e.number(uint64(n)<<formBits | uint64(form)) }
 
+// text appends s with invalid UTF-8 replaced.
 func (e *encoder) text(s string) { e.bytes(validUTF8(s)) }
 
 // validUTF8 replaces each invalid byte with U+FFFD, as JSON encoding does.
@@ -66,6 +69,7 @@ func validUTF8(s string) string {
 	return string([]rune(s))
 }
 
+// bytes appends s losslessly: as an index if it is a predefined word or a repetition, as packed hex digits, or else literally.
 func (e *encoder) bytes(s string) {
 	if i := slices.Index(words, s); i >= 0 {
 		e.header(formWord, i)
@@ -110,6 +114,7 @@ type decoder struct {
 	err     error
 }
 
+// fail marks the input as malformed and discards the rest, so that later reads fail too.
 func (d *decoder) fail() { d.data, d.err = nil, errMalformed }
 
 func (d *decoder) number() uint64 {
@@ -135,6 +140,7 @@ func makeList[T any](d *decoder) []T {
 	return make([]T, n)
 }
 
+// take consumes n bytes without copying them, or sets d.err if fewer remain.
 func (d *decoder) take(n uint64) []byte {
 	if n > uint64(len(d.data)) {
 		d.fail()
@@ -145,6 +151,7 @@ func (d *decoder) take(n uint64) []byte {
 	return taken
 }
 
+// text reads a string, and sets d.err unless it is valid UTF-8.
 func (d *decoder) text() string {
 	s := d.bytes()
 	if !utf8.ValidString(s) {
@@ -154,6 +161,7 @@ func (d *decoder) text() string {
 	return s
 }
 
+// bytes reads a string written by encoder.bytes, which need not be valid UTF-8.
 func (d *decoder) bytes() (s string) {
 	header := d.number()
 	n := header >> formBits
@@ -177,6 +185,7 @@ func (d *decoder) bytes() (s string) {
 	return s
 }
 
+// element returns list[i], or sets d.err if i is out of range.
 func (d *decoder) element(list []string, i uint64) string {
 	if i >= uint64(len(list)) {
 		d.fail()
@@ -185,6 +194,7 @@ func (d *decoder) element(list []string, i uint64) string {
 	return list[i]
 }
 
+// hex reads that many packed hex digits and returns them in lowercase. It adds the raw bytes to the history.
 func (d *decoder) hex(digits uint64) string {
 	raw := d.take((digits + 1) / 2)
 	if d.err != nil {

@@ -79,6 +79,7 @@ type subtree struct {
 	listsTables  bool // its values are tables instead of rows
 }
 
+// markUsed records a reference to page id. It returns an error if the page is out of range or already referenced.
 func (w *pageWalker) markUsed(id uint64) error {
 	if id < 2 || id >= uint64(len(w.used)) {
 		return corrupt("page %d is out of range", id)
@@ -116,6 +117,7 @@ func (w *pageWalker) read(id uint64) ([]byte, error) {
 	return page, err
 }
 
+// checkFreelist validates the list of free pages at page id, and marks them as used to detect pages that are also in a tree.
 func (w *pageWalker) checkFreelist(id uint64) error {
 	if id == noFreelist {
 		return nil
@@ -139,6 +141,7 @@ func (w *pageWalker) checkFreelist(id uint64) error {
 	return nil
 }
 
+// checkTree recursively verifies the B+tree at page id, including nested tables. want holds the constraints from the parent page.
 func (w *pageWalker) checkTree(ctx context.Context, id uint64, want subtree) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -186,6 +189,8 @@ func (w *pageWalker) checkTable(ctx context.Context, entry []byte) error {
 	return nil
 }
 
+// matches reports whether a page's elements are sorted, of the right kind, and within the key range and depth limit. Only a root may
+// be empty.
 func (s subtree) matches(elements []element) bool {
 	if len(elements) == 0 {
 		return s.depth == 0

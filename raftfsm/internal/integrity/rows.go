@@ -60,6 +60,7 @@ type rowChecker struct {
 	pkg     *schema.PackageRow // of the previous file row
 }
 
+// expect records that the table called name should contain this row, or count it, the given number of times.
 func (c *rowChecker) expect(name, key, value []byte, times uint64) {
 	c.hash.Reset()
 	maphash.WriteComparable(&c.hash, len(key))
@@ -68,10 +69,12 @@ func (c *rowChecker) expect(name, key, value []byte, times uint64) {
 	c.balance[string(name)] += times * c.hash.Sum64()
 }
 
+// found records a row that the table called name does contain, which cancels an expect call with the same arguments.
 func (c *rowChecker) found(name, key, value []byte, times uint64) {
 	c.expect(name, key, value, -times)
 }
 
+// checkTable calls checkRow for each row of a table, and reports panics and memory faults as corruption.
 func (c *rowChecker) checkTable(ctx context.Context, name []byte) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -91,6 +94,7 @@ func (c *rowChecker) checkTable(ctx context.Context, name []byte) (err error) {
 	})
 }
 
+// checkRow validates a row of the table called name, and updates the balances for it and for the rows that it implies in other tables.
 func (c *rowChecker) checkRow(name, key, value []byte) error {
 	switch string(name) {
 	case string(schema.BucketMeta):
@@ -139,6 +143,7 @@ func (c *rowChecker) checkRow(name, key, value []byte) error {
 	return nil
 }
 
+// checkHead decodes the head row, and subtracts its package counts per state from c.states.
 func (c *rowChecker) checkHead(value []byte) error {
 	var head schema.Head
 	if err := json.Unmarshal(value, &head); err != nil {
@@ -150,6 +155,7 @@ func (c *rowChecker) checkHead(value []byte) error {
 	return nil
 }
 
+// checkPackage verifies a package row's key, counts its state, and records the index and file rows that must exist for it.
 func (c *rowChecker) checkPackage(key, value []byte) error {
 	p := schema.DecodePackage(value)
 	if string(p.ID) != string(key) {
@@ -165,6 +171,7 @@ func (c *rowChecker) checkPackage(key, value []byte) error {
 	return nil
 }
 
+// checkFile verifies a file row against its package and blob, and records the blob references and lookup rows that must exist for it.
 func (c *rowChecker) checkFile(key, value []byte) (err error) {
 	id, no := catalog.PackageID(key[:schema.PackageLen]), schema.FileNo(key)
 	file := schema.DecodeFile(value)

@@ -130,6 +130,7 @@ func (c *Cursor) load(k, v []byte) bool {
 	return true
 }
 
+// buffers returns the cursor's scratch space for decoding blocks, which it takes from blockPool on first use.
 func (c *Cursor) buffers() *block {
 	if c.block == nil {
 		c.block = blockPool.Get().(*block)

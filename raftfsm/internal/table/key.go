@@ -26,6 +26,7 @@ type numberedID struct {
 	id     []byte
 }
 
+// omitsDigest reports whether the current group's keys are stored without a digest, which applies to candidate rows for source files.
 func (c *keyCodec) omitsDigest() bool { return c.layout == candidates && isSourcePath(c.group) }
 
 // newRow returns the row for a key in the group. It may assign a package number.
@@ -121,6 +122,7 @@ func (c *keyCodec) search(rows []row, key []byte) (int, bool) {
 	return slices.BinarySearchFunc(rows, key, c.compare)
 }
 
+// packageID resolves the short number that stands for a package in a block, using a cache. It panics if the number is unknown.
 func (c *keyCodec) packageID(number uint32) []byte {
 	cached := &c.recent[number%uint32(len(c.recent))]
 	if cached.id != nil && cached.number == number {

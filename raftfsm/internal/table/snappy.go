@@ -48,6 +48,7 @@ func appendLiteral(dst, literal []byte) []byte {
 	return dst
 }
 
+// appendCopy appends a Snappy back reference, which repeats length bytes starting offset bytes earlier.
 func appendCopy(dst []byte, offset, length int) []byte {
 	if length < 12 && offset < 2048 {
 		return append(dst, byte(offset>>8)<<5|byte(length-4)<<2|1, byte(offset))

@@ -58,6 +58,7 @@ func candidateGroupLen(key []byte) int {
 // isSourcePath reports whether a candidate key, or its group prefix, indexes a source file by its path.
 func isSourcePath(key []byte) bool { return symid.Kind(key[2]) == symid.KindSource }
 
+// group returns the prefix of key that all rows in the same block share.
 func (l *layout) group(key []byte) []byte { return key[:l.groupLen(key)] }
 
 // Get returns the value of a row in any bucket, or nil if there is no such row.

@@ -78,6 +78,7 @@ func Make(ctx context.Context, dir, filter string, wine *crashes.Wine) (all []Pr
 	return all, nil
 }
 
+// make compiles each build of the program under root, and triggers every bug marked in its source to collect crash dumps.
 func (p program) make(ctx context.Context, root string, wine *crashes.Wine) (Product, error) {
 	runs := 2 // of each bug in each build
 	if p.runs == inWine {
@@ -131,6 +132,8 @@ func (p program) describeDump(path string, bug Bug, build int) (Dump, error) {
 	return dump, err
 }
 
+// build recreates dir with the source and headers, and runs the shell script there. It does nothing if dir was built from the same
+// inputs.
 func (p program) build(ctx context.Context, dir, source, script string) error {
 	write := func(name, text string) error { return os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644) }
 	inputs := script + bugsHeader + crashpadHeader + source

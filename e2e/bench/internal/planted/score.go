@@ -61,6 +61,7 @@ func (s *Score) Add(bugs []Bug, response api.CrashGroups) error {
 	return nil
 }
 
+// addDump scores the cause, message and location that symkeep reported for one dump of bug.
 func (s *Score) addDump(bug Bug, dump Dump, got api.GroupedCrash) {
 	s.Dumps++
 	wrong := s.addKind(bug, got.Info.Cause)
@@ -98,6 +99,8 @@ func (s *Score) addMessage(bug Bug, dump Dump, got api.Cause) bool {
 	return wrong
 }
 
+// addBug scores whether bug has exactly one group of its own, and whether its groups warn correctly about containing several bugs.
+// dumpsIn maps an index in groups to the number of the bug's dumps in that group.
 func (s *Score) addBug(bug Bug, dumpsIn map[int]int, groups []api.CrashGroup) {
 	alone, silent := len(dumpsIn) == 1, false
 	for _, i := range slices.Sorted(maps.Keys(dumpsIn)) {
@@ -119,12 +122,14 @@ func (s *Score) addBug(bug Bug, dumpsIn map[int]int, groups []api.CrashGroup) {
 	s.Silent += count(silent)
 }
 
+// fault adds a message about a wrong result for bug to s.Faults, unless it is already there.
 func (s *Score) fault(bug Bug, format string, args ...any) {
 	if line := bug.Name + " " + fmt.Sprintf(format, args...); !slices.Contains(s.Faults, line) {
 		s.Faults = append(s.Faults, line)
 	}
 }
 
+// count returns 1 for true and 0 for false.
 func count(holds bool) int {
 	if holds {
 		return 1

@@ -18,6 +18,7 @@ const (
 	ObjectionKey = "objection"
 )
 
+// linkKey returns the object key of the backup chain's link with this number. The keys sort in numeric order.
 func linkKey(number uint64) string { return fmt.Sprintf("%s%010d", LinkPrefix, number) }
 
 // maxUnreadableLinks ends the search for the last link on a server that fails even for keys that do not exist.

@@ -49,6 +49,8 @@ type cachedCheck struct {
 
 func newCachedCheck() *cachedCheck { return &cachedCheck{running: make(chan struct{}, 1)} }
 
+// run returns the cached result, or calls check if that has expired or is errOtherHead. Only one check runs at a time, and its result
+// is not cached if ctx was canceled.
 func (c *cachedCheck) run(ctx context.Context, check func(context.Context) error) error {
 	select {
 	case c.running <- struct{}{}:
@@ -170,6 +172,8 @@ func (s *Store) Remove(ctx context.Context, key string) error {
 	return s.Delete(ctx, key)
 }
 
+// checkChainAllowsDeletion reads the backup chain from the bucket. It returns an error if a record is unreadable, or if another
+// cluster has objected to deletions or taken over the chain.
 func (s *Store) checkChainAllowsDeletion(ctx context.Context) error {
 	chain, err := ReadChain(ctx, s.Bucket)
 	switch {

@@ -100,7 +100,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 	defer g.endSession(s)
 	switch {
 	case errors.Is(err, cab.ErrCorrupt):
-		return 0, fmt.Errorf("file %q: the compressed data is corrupt: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
+		return 0, fmt.Errorf("file %q: upload rejected: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
 	case err != nil:
 		return 0, fmt.Errorf("blob %s: %w", p.Digest, diskError(err))
 	}

@@ -16,7 +16,7 @@ import (
 
 // BenchmarkSize measures what one file of a package takes in the log and in the catalog. docs/benchmarks.md has the result.
 func BenchmarkSize(b *testing.B) {
-	const packages, files = 2000, 250
+	const packages, files = 80, 250
 	for b.Loop() {
 		tx, logged := catalogOfPrograms(b, packages, files)
 		b.ReportMetric(float64(logged)/(packages*files), "log-B/file")

@@ -42,7 +42,8 @@ var changeHelp = map[api.Change]string{
 	api.ChangeUnpin: "Remove the protection from pinned packages, including those pinned by a Git tag. Retention rules\n" +
 		"then apply to them again. Select packages by ID, by product and version, or with filters.",
 	api.ChangeUndelete: "Restore packages that were deleted in the last 14 days. Select them by ID or with filters. Purged\n" +
-		"packages cannot be restored.",
+		"packages cannot be restored. If the cluster has retention rules, restored packages are pinned so\n" +
+		"that the rules do not delete them again.",
 }
 
 func packageDelete(env Env) *cobra.Command {

@@ -139,7 +139,10 @@ func retentionSet(env Env) *cobra.Command {
 		Example: "  symkeep retention set " + exampleRules + "\n  symkeep retention set --none",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if f.none == (len(args) > 0) && !cmd.Flags().Changed("pin-tags") {
+			if f.none && len(args) > 0 {
+				return Usage("--none cannot be combined with rules: pass one or the other")
+			}
+			if !f.none && len(args) == 0 && !cmd.Flags().Changed("pin-tags") {
 				return Usage("no rules given: pass at least one rule, or --none to keep every package")
 			}
 			req, err := f.request(cmd, args)

@@ -25,7 +25,7 @@ scripts and policies.
 Each finding has a severity: ´error´, ´warning´ or ´info´. A single error gives the whole package the verdict ´failed´, and none of its files are
 served. Warnings and informational findings do not affect the verdict.
 
-Debuggers cannot request a file that is empty or has no ID. Such a file is reported with a warning such as ´ELF-NOID´, and is not served. If no
+Debuggers cannot request a file that has no ID. Such a file is reported with a warning such as ´ELF-NOID´, and is not served. If no
 other file in the package can be served either, the warning becomes an error that no policy can override.
 
 ## Causes

@@ -105,7 +105,7 @@ func TestFeatureLevelsInPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	steps, _, _ := strings.Cut(string(guide), "\n## ")
+	steps, _, _ := strings.Cut(string(guide), "\n## Roll back")
 	if found := regexp.MustCompile(`(?i)level\s+\d+`).FindString(steps); found != "" {
 		t.Errorf("the general steps in docs/upgrade.md name %s: write N, or move the text to a section about that level", found)
 	}

@@ -58,7 +58,7 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	set := &c.Settings
 	if c.Replace {
 		if err := s.checkUnneeded(ctx, old); err != nil {
-			return st, fmt.Errorf("cannot switch buckets: the new one does not contain the newest backup %s, and %w", old.Upload.Key, err)
+			return st, fmt.Errorf("cannot switch buckets: the new one could not be confirmed as a copy of the current one, and %w", err)
 		}
 	}
 	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.

@@ -76,7 +76,7 @@ func (s *Service) save() error {
 	return nil
 }
 
-// Local returns the history of this node.
+// Local brings this node's download and miss counts up to date, and returns them with its disk usage over time.
 func (s *Service) Local(context.Context) (api.NodeHistory, error) {
 	now := time.Now()
 	return api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}, nil

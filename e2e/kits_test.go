@@ -176,7 +176,7 @@ func TestMSBuildKit(t *testing.T) {
 
 	b.write("extra/"+oddFile, b.read("out/App.pdb")[:2000])
 	out = build(1, "GITHUB_ACTIONS=true", "-p:SymkeepPaths=extra/*.pdb", "-flp:errorsonly")
-	b.wantOnce(b.read("msbuild.log"), "PPDB-TRUNC", b.dir+"/extra/"+oddFile+" : error PPDB-TRUNC: the file is cut off")
+	b.wantOnce(b.read("msbuild.log"), "PPDB-TRUNC", b.dir+"/extra/"+oddFile+" : error PPDB-TRUNC: the file is truncated")
 	b.wantOnce(out, "  ::error file=", ",title=symkeep PPDB-TRUNC::")
 
 	build(1, "SYMKEEP_TOKEN=", "-flp:errorsonly")
@@ -247,7 +247,7 @@ func TestCMakeKit(t *testing.T) {
 	out := b.run(1, "cmake", "--build", "ninja", "--config", "Release", "--target", "push-symbols")
 	b.wantOnce(out, "/ninja/Release/app:1:1: error: ")
 	b.write("make/app", b.read("make/app")[:5000])
-	b.wantOnce(b.run(2, "cmake", "--build", "make", "--target", "push-symbols"), "/make/app:1:1: error: the file is cut off", "[ELF-TRUNC]\n")
+	b.wantOnce(b.run(2, "cmake", "--build", "make", "--target", "push-symbols"), "/make/app:1:1: error: the file is truncated", "[ELF-TRUNC]\n")
 }
 
 // TestCMakeKitPDB builds for Windows. There the kit pushes the PDB too, and prints the format of MSBuild.

@@ -104,15 +104,16 @@ func TestMovedNodes(t *testing.T) {
 		begun := time.Now()
 		n.start()
 		c.waitHealthy(3)
-		st, err := c.others(n)[0].status()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, s := range st.Nodes {
-			if s.Name == n.name && (s.HTTPAddr != n.http || s.PeerAddr != n.peer || s.GossipAddr != n.gossip) {
-				t.Errorf("%s is listed at %s %s %s, wants %s %s %s", n.name, s.HTTPAddr, s.PeerAddr, s.GossipAddr, n.http, n.peer, n.gossip)
+		// If the moved node wins the election, the cluster is healthy before the catalog has its new addresses.
+		eventually(t, n.name+" is listed at its new addresses", func() error {
+			st, err := c.others(n)[0].status()
+			for _, s := range st.Nodes {
+				if s.Name == n.name && (s.HTTPAddr != n.http || s.PeerAddr != n.peer || s.GossipAddr != n.gossip) {
+					return fmt.Errorf("listed at %s %s %s, want %s %s %s", s.HTTPAddr, s.PeerAddr, s.GossipAddr, n.http, n.peer, n.gossip)
+				}
 			}
-		}
+			return err
+		})
 		t.Logf("%s followed to its new addresses in %v", n.name, time.Since(begun).Round(10*time.Millisecond))
 		checkServed(t, keysOf(t, res), c.nodes...)
 	}

@@ -49,7 +49,7 @@ func (u uploader) choose(product string, files map[string]string) {
 	for name, text := range files {
 		write(u, filepath.Join(dir, name), text)
 	}
-	u.do("choose files", chromedp.Navigate(u.node.url()+"/ui/upload"), drop(dir), chromedp.WaitVisible(`//*[@id="chosen"][contains(., " B") or contains(., "no file")]`),
+	u.do("choose files", chromedp.Navigate(u.node.url()+"/ui/upload"), drop(dir), chromedp.WaitVisible(`//*[@id="chosen"][contains(., " B") or contains(., "is empty")]`),
 		chromedp.SendKeys("[name=product]", product), chromedp.SendKeys("[name=version]", "1.0"), chromedp.SendKeys("[name=branch]", "main"))
 }
 

@@ -138,7 +138,7 @@ func (s *wineService) pushDuringBackup(t *testing.T) {
 		mustRun(t, 0, "", "push", "--server", "https://"+s.n.http, "--ca", filepath.Join(s.home, "data/security/ca.crt"), "--token-file", token,
 			"--product", "many", "--version", dir, filepath.Join(s.dir, dir))
 	}
-	push(500)
+	push(1000)
 	narrow := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error { // so that the backup exceeds the buffers
 		return c.Control(func(fd uintptr) {
 			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 16<<10)
@@ -155,7 +155,7 @@ func (s *wineService) pushDuringBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	push(1000)
+	push(2500)
 	checkServed(t, s.keys, s.n)
 	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n < 1<<19 {
 		t.Errorf("backup = %s, %d bytes, %v, want a whole one of more than 512 KiB", resp.Status, n, err)

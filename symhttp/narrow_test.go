@@ -17,7 +17,7 @@ func narrow(t *testing.T) (net.Listener, func(addr string) *conn) {
 	small := func(option int) func(_, _ string, c syscall.RawConn) error {
 		return func(_, _ string, c syscall.RawConn) (err error) {
 			return errors.Join(c.Control(func(fd uintptr) {
-				err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, option, 8<<10)
+				err = shrinkBuffer(syscall.SetsockoptInt, fd, option)
 			}), err)
 		}
 	}
@@ -35,4 +35,9 @@ func narrow(t *testing.T) (net.Listener, func(addr string) *conn) {
 		}
 		return wrap(t, c)
 	}
+}
+
+// shrinkBuffer is generic because a socket is an int on Unix and a handle on Windows.
+func shrinkBuffer[Socket ~int | ~uintptr](setsockopt func(Socket, int, int, int) error, fd uintptr, option int) error {
+	return setsockopt(Socket(fd), syscall.SOL_SOCKET, option, 8<<10)
 }

@@ -67,7 +67,7 @@ func TestGroupIsOneBug(t *testing.T) {
 		{"./dumps/report*", 0, []string{"2 crashes: stop < flush < report\n", "may be several bugs, because its crashes differ by caller", "callers:  pay at shop.cc:15 (1)"}},
 		{"./dumps/report* ./symkeep-rules.txt", 0, []string{"1 crash: pay < main", "2 crashes in 2 groups\n"}},
 		{"./dumps/report* --rules ./symkeep-rules.txt", 0, []string{"1 crash: pay < main"}},
-		{"./dumps/report* --rules ./shop.log", 2, []string{"shop.log: line 1: found"}},
+		{"./dumps/report* --rules ./shop.log", 2, []string{"shop.log: line 1: invalid rule"}},
 		{"./all.tar", 1, []string{"3 crashes in 1 group", "rules files inside an archive are ignored"}},
 		{"./shop.log --group --product shop --version 1", 0, []string{"group 1: 2 crashes: ship < main", "shop.log#3", "3 crashes in 2 groups"}},
 	} {

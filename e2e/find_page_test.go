@@ -73,7 +73,7 @@ func (e *explaining) testConnection(t *testing.T, tab tab) {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
-	tab.do("the request arrives", chromedp.WaitVisible(`//*[@id="requests"]//tr[contains(., "not here") and contains(., "Microsoft-Symbol-Server/10") and contains(., "`+e.nodes[1].name+`")]`))
+	tab.do("the request arrives", chromedp.WaitVisible(`//*[@id="requests"]//tr[contains(., "not found") and contains(., "Microsoft-Symbol-Server/10") and contains(., "`+e.nodes[1].name+`")]`))
 	evaluate[bool](tab, "scrollTo(0, 0); true")
 	tab.take("connect-test.png")
 	tab.do("the page explains the miss", chromedp.Click("#requests td a"), chromedp.WaitVisible(`//strong[contains(., "none.pdb")]`))

@@ -47,8 +47,8 @@ func TestPageCommands(t *testing.T) {
 		t.Fatalf("the pages print only %q", commands)
 	}
 	values := map[string]string{"NAME": "ann", "ADDRESS": "ops@example.org", "SENDER": "symkeep@example.org", "URL": n.url(), "N": "2", "FILE": filepath.Join(e.dir, "hello"), "build/": e.dir}
-	values["FOLDER"] = t.TempDir()
-	write(t, filepath.Join(values["FOLDER"], "tombstone"), "#00 pc 0000000000001140  /bin/hello (BuildId: "+e.ids["hello"]+")\n")
+	values["DIRECTORY"] = t.TempDir()
+	write(t, filepath.Join(values["DIRECTORY"], "tombstone"), "#00 pc 0000000000001140  /bin/hello (BuildId: "+e.ids["hello"]+")\n")
 	values["BACKUP"], values["DIR"] = filepath.Join(t.TempDir(), "backup"), t.TempDir()
 	for _, input := range []string{"core", "perf.data", "crash.dmp", "profile.pb.gz"} { // TestFetchCommands has real ones
 		values[input], values["symbols"] = values["FILE"], t.TempDir()

@@ -104,3 +104,13 @@ func FuzzSearch(f *testing.F) {
 		}
 	})
 }
+
+func TestSnippetHasNoMarkdownEscapes(t *testing.T) {
+	var got string
+	for _, f := range load(t, "# Patterns\n\nUse \\* as a wildcard in `out\\*.pdb`.\n").Search("wildcard", 1)[0].Snippet {
+		got += f.Text + " "
+	}
+	if want := `Use * as a wildcard in out\*.pdb.`; strings.TrimSpace(got) != want {
+		t.Errorf("snippet = %q, want %q", got, want)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/yuin/goldmark/extension"
 	tableast "github.com/yuin/goldmark/extension/ast"
 	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/util"
 
 	"symkeep/internal/sys/lazyre"
 )
@@ -170,7 +171,11 @@ func plainText(n ast.Node, source []byte) string {
 	var b strings.Builder
 	for _, d := range descendants(n) {
 		if t, ok := d.(*ast.Text); ok {
-			b.Write(t.Value(source))
+			value := t.Value(source)
+			if !t.IsRaw() { // backslashes are literal in code
+				value = util.UnescapePunctuations(value)
+			}
+			b.Write(value)
 			if t.SoftLineBreak() {
 				b.WriteByte(' ')
 			}

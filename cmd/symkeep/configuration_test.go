@@ -78,6 +78,7 @@ func writeCommandSection(b *strings.Builder, c *cobra.Command) {
 			fmt.Fprintf(b, "\n```text\n%s\n```\n", unindent(list))
 		}
 	}
+	c.InitDefaultHelpFlag() // as --help does; the usage line depends on it
 	usage := c.UseLine()
 	if c.DisableFlagsInUseLine {
 		usage += " COMMAND"

@@ -160,7 +160,7 @@ func TestUnknownPackage(t *testing.T) {
 		{[]string{"package", "delete", "--yes", unknown}, 1, unknown},
 		{[]string{"package", "show", "../../etc"}, 2, "use an ID from"},
 		{[]string{"find", unknownKey[1:]}, 1, "never seen"},
-		{[]string{"find", "../../etc/passwd"}, 2, "not a valid key"},
+		{[]string{"find", "../../no/such-file"}, 2, "not a valid key"},
 		{[]string{"cluster", "remove", "--yes", "nobody"}, 1, "nobody"},
 		{[]string{"cluster", "drain", "nobody"}, 1, "nobody"},
 	} {

@@ -1,9 +1,18 @@
 package api
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // HistoryDays is the number of days in a History, including today. Days begin at midnight UTC.
 const HistoryDays = 28
+
+// HistoryRange returns the first and the last date of a History that ends now.
+func HistoryRange(now time.Time) (first, today string) {
+	now = now.UTC()
+	return now.AddDate(0, 0, 1-HistoryDays).Format(time.DateOnly), now.Format(time.DateOnly)
+}
 
 // A History contains the daily downloads, misses and disk usage of each node.
 type History struct {

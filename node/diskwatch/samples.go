@@ -8,8 +8,7 @@ import (
 
 // DailyUsage returns the recorded disk usage for the last api.HistoryDays days, oldest first. Today's entry is the current usage.
 func (w *Watch) DailyUsage(now time.Time) []api.DayDiskUsage {
-	today := now.UTC().Format(time.DateOnly)
-	first := now.UTC().AddDate(0, 0, 1-api.HistoryDays).Format(time.DateOnly)
+	first, today := api.HistoryRange(now)
 	days := []api.DayDiskUsage{}
 	w.history.mu.Lock()
 	for _, s := range w.history.samples {

@@ -8,6 +8,7 @@ import (
 )
 
 // History returns the route from which other nodes collect this node's daily downloads and disk usage.
-func History(local func(context.Context) (api.NodeHistory, error)) symhttp.Group {
-	return group(route("GET", "/peer/v1/history", symhttp.Show(local), "show this node's downloads, misses and disk usage by day"))
+func History(local func() api.NodeHistory) symhttp.Group {
+	show := func(context.Context) (api.NodeHistory, error) { return local(), nil }
+	return group(route("GET", "/peer/v1/history", symhttp.Show(show), "show this node's downloads, misses and disk usage by day"))
 }

@@ -27,8 +27,7 @@ type dailyCounts struct {
 
 // update adds all requests since the previous call to today's counts, drops expired days, and returns a copy of the result.
 func (c *dailyCounts) update(now time.Time) []api.DayDownloads {
-	today := now.UTC().Format(time.DateOnly)
-	first := now.UTC().AddDate(0, 0, 1-api.HistoryDays).Format(time.DateOnly)
+	first, today := api.HistoryRange(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.days = slices.DeleteFunc(c.days, func(d api.DayDownloads) bool { return d.Day < first || d.Day > today })

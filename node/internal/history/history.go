@@ -77,18 +77,14 @@ func (s *Service) save() error {
 }
 
 // Local brings this node's download and miss counts up to date, and returns them with its disk usage over time.
-func (s *Service) Local(context.Context) (api.NodeHistory, error) {
+func (s *Service) Local() api.NodeHistory {
 	now := time.Now()
-	return api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}, nil
+	return api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}
 }
 
 // Collect returns the history of all nodes, and lists the nodes that could not provide theirs.
 func (s *Service) Collect(ctx context.Context) (api.History, error) {
-	local, err := s.Local(ctx)
-	if err != nil {
-		return api.History{}, err
-	}
-	all := api.History{Nodes: []api.NodeHistory{local}}
+	all := api.History{Nodes: []api.NodeHistory{s.Local()}}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	for response := range members.Ask(ctx, s.cfg.Members.Others(), s.askPeer) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // A decision says whether the rules delete one good package.
@@ -122,16 +123,19 @@ func (e *evaluator) keeps(r catalog.RetentionRule, p *entry, newer int) (why str
 	case newer < r.Last:
 		return fmt.Sprintf("build %d of the %d newest", newer+1, r.Last), true
 	case r.Days > 0 && age < days(r.Days):
-		return fmt.Sprintf("%d days old, kept for %d days", wholeDays(age), r.Days), true
+		return fmt.Sprintf("%s old, kept for %s", daysText(age), daysText(days(r.Days))), true
 	case r.Used > 0 && p.used > 0 && idle < days(r.Used+1): // nodes report a use up to a day late
-		return fmt.Sprintf("used %d days ago, kept for %d days after each use", wholeDays(idle), r.Used), true
+		return fmt.Sprintf("used %s ago, kept for %s after each use", daysText(idle), daysText(days(r.Used))), true
 	case r.Used > 0 && e.since(max(p.verdict, e.usesSince)) < days(r.Used): // neither the package nor the record of uses is old enough
-		return fmt.Sprintf("not used yet, kept until it has been unused for %d days", r.Used), true
+		return "not used yet, kept until it has been unused for " + daysText(days(r.Used)), true
 	case p.used > 0:
-		return fmt.Sprintf("%d days old, %d newer builds, last used %d days ago", wholeDays(age), newer, wholeDays(idle)), false
+		return fmt.Sprintf("%s old, %s, last used %s ago", daysText(age), render.Count(newer, "newer build"), daysText(idle)), false
 	}
-	return fmt.Sprintf("%d days old, %d newer builds, never used", wholeDays(age), newer), false
+	return fmt.Sprintf("%s old, %s, never used", daysText(age), render.Count(newer, "newer build")), false
 }
+
+// daysText formats a duration in whole days, such as "1 day".
+func daysText(d time.Duration) string { return render.Count(wholeDays(d), "day") }
 
 func (e *evaluator) since(t catalog.ClusterTime) time.Duration {
 	return time.Duration(max(0, e.now-t)) * time.Millisecond

@@ -22,8 +22,7 @@ N        ?= 20000
 ROUNDS   ?= 5
 PARTS    ?=
 BASE     ?=
-RELEASED ?= a2a8f5dd
-PREVIOUS ?= 97f28d6c
+RELEASED ?= 97f28d6c
 PAIRS    ?= 17
 FAMILY   ?=
 PREFIX   ?= /usr/local
@@ -128,12 +127,7 @@ else
 	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine causes planted) \
 	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
 	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 wine node truth)
-ifneq ($(if $(PARTS),$(filter nightly farm,$(BENCH_PARTS)),all),)
-	@scripts/need.sh debuggers node truth
-	$(call build-base,$(PREVIOUS))
-	mv tmp/symkeep-base tmp/symkeep-previous
-endif
-ifneq ($(if $(PARTS),$(filter push,$(BENCH_PARTS)),all),)
+ifneq ($(if $(PARTS),$(filter push nightly farm,$(BENCH_PARTS)),all),)
 	@scripts/need.sh debuggers node truth
 	$(call build-base,$(RELEASED))
 endif

@@ -19,7 +19,7 @@ const (
 
 // farm measures how much data several build jobs send when they push the same new file at the same time.
 func farm(ctx context.Context, cfg config, t *table) error {
-	previous, err := exec.LookPath(cfg.previous)
+	previous, err := exec.LookPath(cfg.released)
 	if err != nil {
 		return fmt.Errorf("-previous must name the build to compare with, which `make bench` creates: %w", err)
 	}

@@ -40,11 +40,10 @@ type config struct {
 	base  string // another build of symkeep to compare with; empty: measure the parts
 	pairs int    // of each step of that comparison
 
-	released string // the build that the part push compares with
+	released string // the build that the push, nightly and farm parts compare with
 
-	previous string // the build that the nightly and farm parts compare with
-	pushes   int    // measured in each series of the nightly part
-	builds   int    // stored before the nightly part measures lookups
+	pushes int // measured in each series of the nightly part
+	builds int // stored before the nightly part measures lookups
 
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
 	dumps   int    // of the part crashes
@@ -104,7 +103,6 @@ func main() {
 	flag.IntVar(&cfg.keys, "keys", 5_000_000, "in the catalog of the part index")
 	flag.IntVar(&cfg.files, "files", 1_000_000, "in the catalog of the part years")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
-	flag.StringVar(&cfg.previous, "previous", "tmp/symkeep-previous", "the build that the nightly and farm parts compare with")
 	flag.IntVar(&cfg.pushes, "pushes", 20, "number of pushes that the nightly part measures in each series")
 	flag.IntVar(&cfg.builds, "builds", 1000, "number of builds that the nightly part stores before it measures lookups")
 	flag.Parse()

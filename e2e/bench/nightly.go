@@ -28,8 +28,8 @@ type nightlyBench struct {
 
 // nightly measures what repeated pushes of mostly unchanged files cost.
 func nightly(ctx context.Context, cfg config, t *table) error {
-	if !exists(cfg.previous) {
-		return fmt.Errorf("-previous %s does not exist; `make bench` builds it", cfg.previous)
+	if !exists(cfg.released) {
+		return fmt.Errorf("-released %s does not exist; `make bench` builds it", cfg.released)
 	}
 	if cfg.pushes < 1 || cfg.builds < 1 {
 		return errors.New("-pushes and -builds must be at least 1")
@@ -64,7 +64,7 @@ func nightly(ctx context.Context, cfg config, t *table) error {
 
 // startNodes starts one node with the current binary and one with the previous binary, and waits until they accept pushes.
 func (b *nightlyBench) startNodes(ctx context.Context) error {
-	for i, bin := range []string{b.cfg.bin, b.cfg.previous} {
+	for i, bin := range []string{b.cfg.bin, b.cfg.released} {
 		n, err := startNode(ctx, config{bin: bin, dir: b.cfg.dir}, fmt.Sprint("n", i), "")
 		if err != nil {
 			return err

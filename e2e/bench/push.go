@@ -93,12 +93,12 @@ func (p *pushBench) firstPush(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.compare("first push of libjvm: processor time of all processes", "last release", seconds, 0.65, 0.4)
+	p.compare("first push of libjvm: processor time of all processes", "last release", seconds, 1, 0.65)
 	p.table.add(line{work: "the same with the index, which a node builds after the verdict", ratios: []ratio{{"last release", indexed[0], indexed[1]}}})
 	p.table.add(line{
 		work:   "the same: stored bytes",
 		values: []value{{"symkeep", float64(stored[0]) / 1e6, "MB"}},
-		checks: atMost("x last release", float64(stored[0])/float64(stored[1]), 1.05),
+		checks: atMost("x last release", float64(stored[0])/float64(stored[1]), 1.02),
 	})
 	return nil
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
@@ -47,4 +48,16 @@ func isNamedBuildSystemFile(f File) bool {
 		f = *f.outer
 	}
 	return f.Explicit && validate.IsBuildSystemPath(f.Path)
+}
+
+// checkNamedFilesDecided returns a temporary error if it is not known whether the cluster has the debug file for a named build system
+// file. The decision cannot be left to a node, which would accept the file because of its path.
+func checkNamedFilesDecided(files []File, elsewhere map[missing]presence) error {
+	for m, p := range elsewhere {
+		if p == undecided && isNamedBuildSystemFile(files[m.file]) {
+			return fmt.Errorf("%s: its debug file is not in this push, and the server could not confirm that it has it: "+
+				"add the debug file, or push this file separately from its build directory: %w", files[m.file].Path, catalog.ErrUnavailable)
+		}
+	}
+	return nil
 }

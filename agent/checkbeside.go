@@ -67,6 +67,9 @@ func (p *push) newFiles(lacking []catalog.Digest) (files []File, bytes int64) {
 // see it so: if its policy allows the code, if its build has no errors of the code, or if the finding says
 // that a file is missing, which another package may have.
 func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server, report Reporter) (api.Result, error) {
+	if slices.ContainsFunc(files, isNamedBuildSystemFile) { // this check is final for such files, so wait for a slow server
+		cfg.Probe = max(cfg.Probe, requestTimeout)
+	}
 	own := cfg.Policy
 	rules := learnRules(ctx, list, cfg.Probe)
 	cfg.Policy = validate.EffectivePolicy(cfg.Product, own, rules.policy)
@@ -76,9 +79,15 @@ func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server
 	}
 	r.Policy = own.Ref()
 	elsewhere := rules.elsewhere(ctx, r, needs, cfg)
+	if err := checkNamedFilesDecided(files, elsewhere); err != nil {
+		return r, err
+	}
 	excuse := func(no int, findings []catalog.Finding) {
+		clusterDecides := no < 0 || !isNamedBuildSystemFile(files[no])
 		for i, f := range findings {
-			if f.Severity == catalog.Error && (elsewhere[missing{no, f.Code}] || f.Policy != catalog.Denied && !rules.fails[f.Code]) {
+			mayBeElsewhere := elsewhere[missing{no, f.Code}] != absent
+			mayBeTolerated := clusterDecides && f.Policy != catalog.Denied && !rules.fails[f.Code]
+			if f.Severity == catalog.Error && (mayBeElsewhere || mayBeTolerated) {
 				findings[i].Severity = catalog.Warning
 			}
 		}

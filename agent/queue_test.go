@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -88,5 +89,31 @@ func TestFailFastBehindEarlierPush(t *testing.T) {
 	}))
 	if position != "queued behind 1 earlier package" {
 		t.Errorf("Push = %+v, %v at the position %q, want it to wait for the earlier package", r, err, position)
+	}
+}
+
+// TestNamedBuildSystemFileBehindEarlierPush expects that a pending package does not excuse a file that only the agent checks.
+func TestNamedBuildSystemFileBehindEarlierPush(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, privateNode(t), inParts, 1)
+	const library = "_deps/audio-src/tiny"
+	dir := tree(t, map[string]string{"app.sym": string(uniqueSym("app", 0)), library: fixture(t, "tiny.stripped")})
+	cfg := config(dir, filepath.Join(dir, library))
+	cfg.NoWait = true
+	cfg.Policy = catalog.Policy{Deny: []string{validate.CodeNoLines}}
+	r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
+	if err != nil || r.Verdict != catalog.Failed {
+		t.Fatalf("Push to an idle cluster = %+v, %v, want it to fail", r, err)
+	}
+
+	c.breakValidator(t, "hang")
+	earlier := symConfig(t, uniqueSym("earlier", 0))
+	earlier.NoWait = true
+	if _, err := agent.Push(t.Context(), earlier, c.servers(), &events{}); err != nil {
+		t.Fatal(err)
+	}
+	r, err = agent.Push(t.Context(), cfg, c.servers(), &events{})
+	if !errors.Is(err, catalog.ErrUnavailable) || r.Package != "" {
+		t.Errorf("Push = %+v, %v, want ErrUnavailable before the upload", r, err)
 	}
 }

@@ -58,22 +58,30 @@ type missing struct {
 	code string
 }
 
-// elsewhere returns which errors about missing files do not count, because another package may have the file.
-// The cluster is asked for its key.
-func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []validate.Need, cfg Config) map[missing]bool {
+// A presence says whether another package has a file that is missing from this one.
+type presence int
+
+const (
+	absent    presence = iota
+	undecided          // the server did not respond, or a package that may have the file has no verdict yet
+	present
+)
+
+// elsewhere asks the cluster for the files that errors report as missing.
+func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []validate.Need, cfg Config) map[missing]presence {
 	errs := map[missing]bool{}
 	for no, f := range r.Files {
 		for _, x := range f.Findings {
 			errs[missing{no, x.Code}] = errs[missing{no, x.Code}] || x.Severity == catalog.Error
 		}
 	}
-	found, asked, queries := map[missing]bool{}, []missing(nil), []api.FindQuery(nil)
+	found, asked, queries := map[missing]presence{}, []missing(nil), []api.FindQuery(nil)
 	for _, n := range needs {
 		m := missing{n.File, n.Code}
 		switch {
 		case !errs[m]:
 		case rules.server == nil || len(queries) == api.MaxFindQueries:
-			found[m] = true
+			found[m] = undecided
 		default:
 			asked, queries = append(asked, m), append(queries, api.FindQuery{Q: n.Key.Paths()[0]})
 		}
@@ -88,8 +96,11 @@ func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []v
 	pending := !cfg.LeaveOut && rules.hasPending(ctx, cfg.Product)
 	answers, err := rules.server.FindAll(ctx, queries)
 	for i, m := range asked {
-		if pending || err != nil || !isAbsent(answers[i].Answer) {
-			found[m] = true
+		switch {
+		case err == nil && answers[i].Answer == api.AnswerServed:
+			found[m] = present
+		case pending || err != nil || !isAbsent(answers[i].Answer):
+			found[m] = max(found[m], undecided)
 		}
 	}
 	return found

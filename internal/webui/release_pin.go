@@ -2,6 +2,7 @@ package webui
 
 import (
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 )
 
@@ -26,9 +27,18 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 			return o, err
 		}
 	}
+	for _, p := range checked.Packages {
+		if lacksVerdict(p) && p.Pin == "" {
+			return o, badInput("The good packages are pinned, but package %s is not, because it has no verdict yet. Pin the version again once it has one.", p.ID)
+		}
+	}
 	o.Text = "Pinned " + render.Count(len(checked.Unpinned), "package") + "."
 	if len(checked.Unpinned) == 0 {
 		o.Text = "This version was already pinned."
 	}
 	return o, nil
+}
+
+func lacksVerdict(p catalog.Package) bool {
+	return p.State == catalog.StateOpen || p.State == catalog.StateCommitted || p.State == catalog.StateStuck
 }

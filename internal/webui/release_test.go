@@ -42,6 +42,9 @@ func TestPinOnReleasePage(t *testing.T) {
 	wantPage(t, f.submit("/ui/releases/pin", form), 409, "was deleted", "!Pinned 2")
 	f.answers["POST /api/v1/packages/C/pin"] = struct{}{}
 	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
+	release.Packages = []catalog.Package{{ID: "D", State: catalog.StateCommitted}}
+	f.answers[check] = release
+	wantPage(t, f.submit("/ui/releases/pin", form), 400, "package D is not")
 	release.Behind = "no leader"
 	f.answers[check] = release
 	wantPage(t, f.submit("/ui/releases/pin", form), 400, "Nothing was pinned")

@@ -139,6 +139,28 @@ func TestBucketCorruptObjects(t *testing.T) {
 	})
 }
 
+// TestBucketRewritesPurgeList breaks the list in ways that a reader cannot detect. The node keeps running, because an election would
+// rewrite the list too.
+func TestBucketRewritesPurgeList(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m := foundMachine(t, raftfsm.MaxFeature)
+		purged := m.push("purged", breakpad(1, 300))
+		m.purge(purged)
+		m.backUp()
+		for _, breakList := range []func(){
+			func() { m.put(catalog.PurgedKey, "") },
+			func() { m.objects.Delete(t.Context(), catalog.PurgedKey) },
+		} {
+			time.Sleep(time.Minute) // for pending uploads
+			breakList()
+			m.compareAll()
+			if list := m.read(catalog.PurgedKey); list != string(purged)+"\n" {
+				t.Errorf("list of purges = %q, want %s", list, purged)
+			}
+		}
+	})
+}
+
 func (m machine) breakObject(rnd *rand.Rand, key, fault string) {
 	data := []byte(m.read(key))
 	switch fault {

@@ -165,14 +165,15 @@ func (v *bucketScan) checkCatalog(ctx context.Context) error {
 	return nil
 }
 
-// checkPurgeList reads the list of purges as a restore would.
+// checkPurgeList reads the list of purges as a restore would, and schedules a new upload. It does so even if the list looks intact,
+// because the list has no checksum that would reveal missing lines.
 func (v *bucketScan) checkPurgeList(ctx context.Context) error {
 	_, err := savedcatalog.PurgedButServed(ctx, v.store.Bucket, v.Catalog)
+	v.purgeListChecks.Add(1)
 	if !isUnusable(err) {
 		return err
 	}
 	v.countUnusable(catalog.PurgedKey, err)
-	v.purgeListRepairs.Add(1)
 	return nil
 }
 

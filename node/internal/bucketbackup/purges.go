@@ -21,14 +21,14 @@ type purgeList struct {
 
 // A purgeState changes whenever the list in the bucket becomes outdated.
 type purgeState struct {
-	bucket  uint64
-	since   int64 // changes with a take-over
-	purged  int   // the catalog never deletes the row of a purged package
-	repairs int64
+	bucket uint64
+	since  int64 // changes with a take-over
+	purged int   // the catalog never deletes the row of a purged package
+	checks int64 // each comparison causes a new upload
 }
 
 func (l *purgeList) state(b catalog.Bucket) purgeState {
-	return purgeState{b.Number, b.Since.UnixNano(), l.Catalog.Counts().Packages[catalog.StatePurged], l.purgeListRepairs.Load()}
+	return purgeState{b.Number, b.Since.UnixNano(), l.Catalog.Counts().Packages[catalog.StatePurged], l.purgeListChecks.Load()}
 }
 
 func (l *purgeList) due(b catalog.Bucket) bool { return b.Writable() && l.state(b) != l.uploaded }

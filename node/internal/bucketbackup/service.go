@@ -67,7 +67,7 @@ type Service struct {
 	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
 	objectionUnreadable atomic.Bool                      // at the last check of the bucket
 	failedCheck         atomic.Pointer[error]            // see checkedSnapshot
-	purgeListRepairs    atomic.Int64                     // counts the comparisons that found the list of purges corrupt
+	purgeListChecks     atomic.Int64                     // counts the comparisons that have read the list of purges
 	lastHandOver        atomic.Pointer[time.Time]        // see handOverIfUnhealthy
 
 	comparison                   atomic.Pointer[backupComparison] // see watchOtherBackups

@@ -136,8 +136,9 @@ steps() {
 prepare() {
 	rm -rf "$events"
 	mkdir -p "$events"
-	go tool -modfile scripts/tools.mod gotestsum --version >/dev/null # builds it into the cache
-	gotestsum=$(go tool -modfile scripts/tools.mod -n gotestsum)
+	# Unlike `go tool`, `go build` honors -trimpath, so it reuses the compiled standard library.
+	gotestsum=$PWD/tmp/gotestsum
+	go build -modfile scripts/tools.mod -ldflags '-s -w' -o "$gotestsum" gotest.tools/gotestsum
 }
 
 # summary prints the ten slowest tests, then the skipped and the failed tests with their output.

@@ -26,7 +26,8 @@ func TestGoProfiles(t *testing.T) {
 		{operator, "goroutine", "symhttp_test.TestGoProfiles"},
 		{pusher, "heap", "403 Forbidden"},
 	} {
-		cmd := exec.CommandContext(t.Context(), "go", "tool", "pprof", "-traces", "-timeout=180", "http://:"+tt.secret+"@"+addr+"/api/v1/pprof/"+tt.kind)
+		// `go tool` would ignore -trimpath in GOFLAGS, and compile the standard library again.
+		cmd := exec.CommandContext(t.Context(), "go", "run", "cmd/pprof", "-traces", "-timeout=180", "http://:"+tt.secret+"@"+addr+"/api/v1/pprof/"+tt.kind)
 		cmd.Env = append(os.Environ(), "PPROF_TMPDIR="+t.TempDir(), "CGO_ENABLED=0") // go builds the tool, from cached packages
 		if out, err := cmd.CombinedOutput(); (err == nil) != (tt.secret == operator) || !strings.Contains(string(out), tt.want) {
 			t.Errorf("go tool pprof of %s = %v, want %q in:\n%s", tt.kind, err, tt.want, out)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestChecksVersionIsBuildID(t *testing.T) {
-	want, err := exec.CommandContext(t.Context(), "go", "tool", "buildid", os.Args[0]).Output()
+	want, err := exec.CommandContext(t.Context(), "go", "run", "cmd/buildid", os.Args[0]).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

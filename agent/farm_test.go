@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -52,6 +54,19 @@ func (n *realNode) beginUpload(t *testing.T, p blob.Part, beginning []byte) {
 	if _, err := n.client.SendPart(t.Context(), p, api.PartBody{Reader: bytes.NewReader(beginning), Size: int64(len(beginning))}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// forwardOffset forwards a request for the upload offset, and returns the node's response.
+func (p *proxy) forwardOffset(w http.ResponseWriter, r *http.Request) (progress blob.Progress) {
+	response := httptest.NewRecorder()
+	p.forward(response, r)
+	if err := json.Unmarshal(response.Body.Bytes(), &progress); err != nil {
+		p.cluster.t.Error(err)
+	}
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	response.Body.WriteTo(w)
+	return progress
 }
 
 // commitInBackground starts a push that must succeed, and does not wait for the verdict.
@@ -119,8 +134,19 @@ func TestStalledSenderIsReplaced(t *testing.T) {
 	cfg.Token = c.requireToken(t)
 	stalled := c.announce(t, len(content), sha256.Sum256(content))[0]
 	c.beginUpload(t, stalled, content[:30_000])
+	var toldToWait atomic.Bool
+	c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
+		if stepOf(r) != stepOffset {
+			return false
+		}
+		toldToWait.Store(p.forwardOffset(w, r).OtherSender)
+		return true
+	}
 
 	_, reported := c.pushGood(cfg)
+	if toldToWait.Load() {
+		t.Error("the push gave up waiting, want the node to replace the stalled sender")
+	}
 	if _, sent := c.uploaded(); sent != int64(len(content)-30_000) {
 		t.Errorf("the push sent %d bytes, want the remaining %d", sent, len(content)-30_000)
 	}
@@ -239,18 +265,19 @@ func TestTwoNodes(t *testing.T) {
 
 // testOneCollector expects that a job is directed to the node where another job has asked first, even before any data has arrived.
 func testOneCollector(t *testing.T, first, second *realNode) {
+	const size = 8 << 20 // for such a file, a node waits 2 seconds for its peers
 	var attempt byte
 	eventually(t, "the second job is told to wait for the first", func() bool { // on a busy machine, the nodes' timeouts may expire
 		attempt++
 		d := catalog.Digest{2, attempt}
-		early := first.announce(t, twoParts, d)[0]
-		late := second.announce(t, twoParts, d)[0]
+		early := first.announce(t, size, d)[0]
+		late := second.announce(t, size, d)[0]
 		sending, err := first.client.FindParts(t.Context(), early)
 		if err != nil || sending.OtherSender {
 			t.Fatalf("FindParts of the first job = %+v, %v, want permission to send", sending, err)
 		}
 		waiting, err := second.client.FindParts(t.Context(), late)
-		if err != nil || attempt > 10 {
+		if err != nil || attempt > 30 {
 			t.Fatalf("FindParts of the second job = %+v, %v, want it to wait for node %s", waiting, err, sending.Node)
 		}
 		return waiting.OtherSender && waiting.Node == sending.Node

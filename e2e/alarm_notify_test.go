@@ -75,7 +75,7 @@ symkeep notify set oncall --on alarm --to oncall@corp.example`)
 	}
 
 	// follow waits for the chat message and the email with a title, does what they say, and returns the email.
-	follow := func(title string) (email message) {
+	follow := func(title string, minCommands int) (email message) {
 		t.Helper()
 		var text string
 		eventually(t, "messages about "+title, func() error {
@@ -98,23 +98,27 @@ symkeep notify set oncall --on alarm --to oncall@corp.example`)
 		for _, link := range links {
 			sh("curl -s --proto =https --cacert ca.crt -b cookies -o /dev/null -w '%{http_code}' "+link, "200")
 		}
-		for _, match := range notifiedCommand.FindAllStringSubmatch(text, -1) {
+		commands := notifiedCommand.FindAllStringSubmatch(text, -1)
+		if len(commands) < minCommands {
+			t.Errorf("%d commands, want at least %d:\n%s", len(commands), minCommands, text)
+		}
+		for _, match := range commands {
 			sh(match[1])
 		}
 		return email
 	}
 
 	sh("symkeep notify test")
-	follow("[test] good")
+	follow("[test] good", 0)
 
 	sh(compileScript + "compile lib.so -g0; symkeep push --product app --version 1 --require lines lib.so || [ $? = 3 ]")
-	if email := follow("failed: app 1"); !strings.Contains(email.text, "Platform: Linux") {
+	if email := follow("failed: app 1", 1); !strings.Contains(email.text, "Platform: Linux") {
 		t.Errorf("the failure email does not name the platform:\n%s", email.text)
 	}
 
 	sh("symkeep notify set broken --webhook $HOOK --secret absent")
-	follow("ALARM notify-setup on n1") // its last command clears the alarm
-	email := follow("CLEARED notify-setup on n1")
+	follow("ALARM notify-setup on n1", 1) // its last command clears the alarm
+	email := follow("CLEARED notify-setup on n1", 0)
 	if to := email.Header.Get("To"); to != "<oncall@corp.example>" {
 		t.Errorf("the recovery email went to %s, want only the address of the rule", to)
 	}

@@ -76,8 +76,15 @@ func TestSecretsStayLocal(t *testing.T) {
 				t.Errorf("cause = %s, want the message", stacks.Info.Cause)
 			}
 			mustRun(t, 0, "", "symbolicate", "--group", "--server", server, dump)
-			symkeep(t, "find", "--server", server, dump)
-			symkeep(t, "fetch", "--server", server, "--output", t.TempDir(), dump)
+			// These two commands fail, because the system libraries have no symbols.
+			if r := symkeep(t, "find", "--json", "--server", server, dump); !strings.Contains(r.stdout, `"served"`) {
+				t.Errorf("find did not get a response for the program:\n%s%s", r.stdout, r.stderr)
+			}
+			output := t.TempDir()
+			r := symkeep(t, "fetch", "--server", server, "--output", output, dump)
+			if fetched, _ := os.ReadDir(output); len(fetched) == 0 {
+				t.Errorf("fetch downloaded nothing:\n%s%s", r.stdout, r.stderr)
+			}
 		})
 	}
 	for name, text := range map[string]string{

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/store/cab"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -84,6 +87,8 @@ func TestRepairBlob(t *testing.T) {
 		wantError(t, "truncated file", repair(lost.digest(), packed[:len(packed)-1]), catalog.ErrInvalid)
 		wantError(t, "another blob", repair(lost.digest(), m.read(m.row(other).ObjectKey())), catalog.ErrInvalid)
 		wantError(t, "unknown digest", repair(catalog.Digest{1}, packed), catalog.ErrNotFound)
+		wantError(t, "compressed differently", repair(other.digest(), packAs(t, "renamed", other.bytes)), catalog.ErrConflict)
+		m.serves(other)
 		if err := repair(lost.digest(), packed); err != nil {
 			t.Fatal(err)
 		}
@@ -91,4 +96,27 @@ func TestRepairBlob(t *testing.T) {
 		m.backUp()
 		m.restores(1, false)
 	})
+}
+
+// packAs compresses data into a CAB file with the given member name.
+func packAs(t *testing.T, name string, data []byte) string {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "blob"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	w, err := cab.NewWriter(file, cab.Options{RawSize: int64(len(data)), Name: name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Write(data) // Close reports the error
+	if _, err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	packed, err := os.ReadFile(file.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(packed)
 }

@@ -132,8 +132,13 @@ func TestCompactSplitsLargeCommands(t *testing.T) {
 func TestMissAmongBlocksDoesNotAllocate(t *testing.T) {
 	w := nightlyCatalog(t, raftfsm.FeatureCompact, 3, 10)
 	keys := []symid.Key{binaryFile(2, 0).key()}
-	if n := testing.AllocsPerRun(100, func() { w.fsm.Find(keys) }); n > missAllocs {
-		t.Errorf("a miss allocates %v times, want at most %d", n, missAllocs)
+	allocs := testing.AllocsPerRun(100, func() {
+		if _, found, err := w.fsm.Find(keys); found || err != nil {
+			t.Errorf("Find = %t, %v, want a miss", found, err)
+		}
+	})
+	if allocs >= missAllocs {
+		t.Errorf("a miss allocates %v times, want less than %d", allocs, missAllocs)
 	}
 }
 

@@ -32,7 +32,7 @@ func TestUnknownFields(t *testing.T) {
 			t.Fatal(err)
 		case tt.unknown == "" && (a.StatusCode != 200 || !called):
 			t.Errorf("POST %s %s = %d %s, want 200", tt.path, tt.body, a.StatusCode, a.body)
-		case tt.unknown != "" && (a.StatusCode != 400 || called || !strings.Contains(string(a.body), `field \"`+tt.unknown+`\" in the request body`)):
+		case tt.unknown != "" && (a.StatusCode != 400 || called || !strings.Contains(string(a.body), `field \"`+tt.unknown+`\" in the request body: the valid fields are `)):
 			t.Errorf("POST %s %s = %d %s, want 400 that names %s", tt.path, tt.body, a.StatusCode, a.body, tt.unknown)
 		}
 	}

@@ -159,7 +159,7 @@ func TestPurgeOfDependency(t *testing.T) {
 
 		plan, err := h.fsm.PlanDeletion(t.Context(), []catalog.PackageID{engine})
 		if err != nil || len(plan.Losses) != 1 || plan.Losses[0].Package != game {
-			t.Errorf("deletionCount = %+v, %v, want the game", plan.Losses, err)
+			t.Errorf("losses = %+v, %v, want the game", plan.Losses, err)
 		}
 		h.c.Apply(raftfsm.PurgePackage{Package: engine})
 		wantComplete(false)

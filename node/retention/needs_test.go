@@ -208,7 +208,7 @@ func (h randomHistory) deleteOne() {
 		h.c.Apply(raftfsm.DeletePackage{Package: doomed})
 	})
 	if !slices.Equal(planned, losers) {
-		h.t.Errorf("the plan to delete %s has the deletionCount %+v, want deletionCount of %v", doomed, needs.Losses(), losers)
+		h.t.Errorf("the plan to delete %s has the losses %+v, want losses of %v", doomed, needs.Losses(), losers)
 	}
 }
 

@@ -82,9 +82,11 @@ func (c *bucketCluster) compare() catalog.BucketRun {
 
 func (c *bucketCluster) awaitCopies(f content, want int) {
 	c.t.Helper()
+	digest := f.digest() // too slow to repeat for each poll
 	c.until(fmt.Sprintf("%d copies", want), func(api.BucketStatus) bool {
-		with := slices.DeleteFunc(slices.Clone(c.nodes), func(n *testNode) bool { return !n.blobs.Has(f.digest()) })
-		return len(with) == want && len(c.row(f).Holders) == want
+		with := slices.DeleteFunc(slices.Clone(c.nodes), func(n *testNode) bool { return !n.blobs.Has(digest) })
+		row, _ := c.fsm.Blob(digest)
+		return len(with) == want && len(row.Holders) == want
 	})
 }
 

@@ -176,6 +176,8 @@ type history struct {
 	t       *testing.T
 	c       *clustertest.Cluster
 	modules map[catalog.PackageID][]*module
+
+	withoutBuildIDKeys bool // records files as early versions recorded PE images
 }
 
 func newHistory(t *testing.T) *history {
@@ -230,6 +232,9 @@ func (h *history) record(id catalog.PackageID, files []file) {
 		add.Files = append(add.Files, raftfsm.FileEntry{Path: f.name, Source: f.source, Size: size, SHA256: d})
 		put.Receipts = append(put.Receipts, catalog.Receipt{Digest: d, RawSize: size, Holders: []catalog.NodeID{clustertest.Self, clustertest.Away},
 			Packed: catalog.Packed{SHA256: d, Size: size, Container: catalog.ContainerCab}})
+		if h.withoutBuildIDKeys {
+			report.Files[no].Keys = slices.DeleteFunc(report.Files[no].Keys, func(k catalog.RankedKey) bool { return k.Key.Kind == symid.KindBuildID })
+		}
 		if r := &report.Files[no]; len(r.Findings) > 0 {
 			lists.Lists, r.Findings = append(lists.Lists, raftfsm.FindingList{File: no, Findings: r.Findings}), nil
 		}

@@ -131,3 +131,14 @@ func TestJobTokens(t *testing.T) {
 		}
 	}
 }
+
+// TestSecretPrefix checks the prefix by which a node decides whether a secret may appear in a URL or over plain HTTP.
+func TestSecretPrefix(t *testing.T) {
+	r := newRegistry(clustertest.NewAt(t, raftfsm.FeatureAccess))
+	for debugger, prefix := range map[bool]string{false: string(access.API), true: string(access.Debugger)} {
+		created, err := r.CreateToken(t.Context(), api.TokenRequest{Label: fmt.Sprint("debugger ", debugger), Role: catalog.RoleReader, Debugger: debugger})
+		if err != nil || !strings.HasPrefix(created.Secret, prefix) {
+			t.Errorf("CreateToken = %+v, %v, want a secret that starts with %s", created, err, prefix)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"slices"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -20,6 +21,17 @@ func TestJoinReaders(t *testing.T) {
 	} {
 		if got := join([]catalog.Grant{tt.a, tt.b}); !got.Scope().Equal(tt.want.Scope()) {
 			t.Errorf("join(%v, %v) = %v, want %v", tt.a, tt.b, got, tt.want)
+		}
+	}
+}
+
+// TestJoinRoles expects that the highest role wins in any order, and does not gain the products of a lower one.
+func TestJoinRoles(t *testing.T) {
+	reader := catalog.Grant{Role: catalog.RoleReader}
+	pusher := catalog.Grant{Role: catalog.RolePusher, Products: []string{"a"}}
+	for _, grants := range [][]catalog.Grant{{reader, pusher}, {pusher, reader}} {
+		if got := join(grants); got.Role != pusher.Role || !slices.Equal(got.Products, pusher.Products) {
+			t.Errorf("join(%v) = %v, want %v", grants, got, pusher)
 		}
 	}
 }

@@ -299,3 +299,15 @@ func TestUpstreams(t *testing.T) {
 		}
 	}
 }
+
+// TestUselessBaselines expects an error for a comparison that could never find a gap.
+func TestUselessBaselines(t *testing.T) {
+	w := newWorld(t)
+	w.play(t, "app", "1 failed a, 2 good a")
+	for previous, want := range map[string]string{"1": "no good package", "2": "with itself", "v2": "with itself"} {
+		_, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: "app", Version: "2", Previous: previous})
+		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("CheckRelease against version %s = %v, want ErrInvalid with %q", previous, err, want)
+		}
+	}
+}

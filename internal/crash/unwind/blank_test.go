@@ -89,6 +89,21 @@ func TestBlankRemovesSecrets(t *testing.T) {
 	}
 }
 
+// TestBlankKeepsPrintableFrame uses the addresses of a position-independent 32-bit program with a static signal stack.
+func TestBlankKeepsPrintableFrame(t *testing.T) {
+	const stackAt, framePointer, returnAddress, text = 0x565b6360, 0x565b6378, 0x565a4371, 0x64636261
+	crash := api.Crash{
+		System:  api.SystemInfo{CPU: "x86"},
+		Modules: []api.CrashModule{{Base: 0x565a3000, Size: 0x5000}},
+		Threads: []api.CrashThread{{StackAt: stackAt, Stack: memory(words{0: text, 4: framePointer, 8: returnAddress, 12: text}, 64, 4)}},
+	}
+	original := crash.Threads[0].Stack
+	sent := unwind.Blank(crash).Crash.Threads[0].Stack
+	if !bytes.Equal(sent[4:12], original[4:12]) || bytes.Contains(sent, original[:4]) {
+		t.Errorf("blanked stack = %x, want only the frame pointer and the return address of %x", sent[:16], original[:16])
+	}
+}
+
 func TestBlankWithoutRegisters(t *testing.T) {
 	secret := []byte("a password on the stack")
 	for _, cpu := range []string{"amd64", "mips", ""} {

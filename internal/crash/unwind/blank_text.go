@@ -15,6 +15,10 @@ func (b *blanker) looksLikeText(stack region, offset uint64) bool {
 	case 0b0101, 0b1010, 0b0100, 0b1000: // UTF-16 and UTF-32, at any alignment
 		return printableBytes(before) == pattern || printableBytes(after) == pattern
 	case 0b1111:
+		// A stack may itself be at printable addresses. Text hardly ever hits that small range, but saved frame pointers do.
+		if b.isNearStack(before, 0) || b.isNearStack(value, 0) || b.isNearStack(after, 0) {
+			return false
+		}
 		// About one return address in twenty is printable. Pointers into the same module often are too, and may surround it.
 		m := b.moduleAt(value)
 		amongPointers := m != nil && b.moduleAt(before) == m && b.moduleAt(after) == m

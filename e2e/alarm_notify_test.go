@@ -75,7 +75,7 @@ symkeep notify set oncall --on alarm --to oncall@corp.example`)
 	}
 
 	// follow waits for the chat message and the email with a title, does what they say, and returns the email.
-	follow := func(title string, minCommands int) (email message) {
+	follow := func(title string, minActions int) (email message) {
 		t.Helper()
 		var text string
 		eventually(t, "messages about "+title, func() error {
@@ -99,8 +99,8 @@ symkeep notify set oncall --on alarm --to oncall@corp.example`)
 			sh("curl -s --proto =https --cacert ca.crt -b cookies -o /dev/null -w '%{http_code}' "+link, "200")
 		}
 		commands := notifiedCommand.FindAllStringSubmatch(text, -1)
-		if len(commands) < minCommands {
-			t.Errorf("%d commands, want at least %d:\n%s", len(commands), minCommands, text)
+		if len(commands)+len(links) < minActions {
+			t.Errorf("want at least %d commands or links:\n%s", minActions, text)
 		}
 		for _, match := range commands {
 			sh(match[1])

@@ -31,7 +31,7 @@ func TestRealServers(t *testing.T) {
 		}
 		for _, credentials := range wrong {
 			_, err := with(credentials).Check(t.Context())
-			wantError(t, err, bucket.ErrRefused, "check the credentials")
+			wantError(t, err, bucket.ErrRefused, "the credentials")
 		}
 		absent := open(t, strings.Replace(s.URL, buckettest.Name, "absent", 1), bucket.Access{CredentialsFile: s.CredentialsFile})
 		_, err := get(t, absent, "key", 0)

@@ -21,7 +21,7 @@ const (
 func farm(ctx context.Context, cfg config, t *table) error {
 	previous, err := exec.LookPath(cfg.released)
 	if err != nil {
-		return fmt.Errorf("-previous must name the build to compare with, which `make bench` creates: %w", err)
+		return fmt.Errorf("-released must name the build to compare with, which `make bench` creates: %w", err)
 	}
 	inputs, err := runScript(ctx, "scripts/indexinputs.sh")
 	if err != nil {

@@ -93,7 +93,7 @@ func (p *pushBench) firstPush(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.compare("first push of libjvm: processor time of all processes", "last release", seconds, 1, 0.65)
+	p.compare("first push of libjvm: CPU time of all processes", "last release", seconds, 1, 0.65)
 	p.table.add(line{work: "the same with the index, which a node builds after the verdict", ratios: []ratio{{"last release", indexed[0], indexed[1]}}})
 	p.table.add(line{
 		work:   "the same: stored bytes",
@@ -133,7 +133,7 @@ func (p *pushBench) largePDB(ctx context.Context) error {
 		return used.client, err
 	})
 	if err == nil {
-		p.compare("PDB of Python, 18 MB: processor time of push", "sentry-cli", seconds, 1, 0.7)
+		p.compare("PDB of Python, 18 MB: CPU time of push", "sentry-cli", seconds, 1, 0.7)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func TestAcceptOnPage(t *testing.T) {
 }
 
 func TestPinOnReleasePage(t *testing.T) {
-	const check, form = "POST /api/v1/releases/check", "product=shop&version=2"
+	const check, list, form = "POST /api/v1/releases/check", "GET /api/v1/packages", "product=shop&version=2"
 	release := api.Release{Product: "shop", Version: "2", Pinned: []catalog.PackageID{"A"}, Unpinned: []catalog.PackageID{"B", "C"}}
 	f := wellAPI()
 	f.answers[check] = release
@@ -37,13 +37,19 @@ func TestPinOnReleasePage(t *testing.T) {
 	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RolePusher, Products: []string{"shop"}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "Pin 2 packages")
 
+	f.answers[list] = api.PackagesPage{}
 	f.answers["POST /api/v1/packages/B/pin"] = struct{}{}
 	f.answers["POST /api/v1/packages/C/pin"] = &api.Error{Status: 409, Code: api.CodeConflict, Message: "it was deleted"}
 	wantPage(t, f.submit("/ui/releases/pin", form), 409, "was deleted", "!Pinned 2")
 	f.answers["POST /api/v1/packages/C/pin"] = struct{}{}
 	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
-	release.Packages = []catalog.Package{{ID: "D", State: catalog.StateCommitted}}
-	f.answers[check] = release
+
+	// The check lists only the newest packages, so it does not show an older push that is still running.
+	running := catalog.Package{ID: "D", Product: "shop", Version: "12", State: catalog.StateCommitted}
+	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running}}
+	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
+	running.Version = "v2"
+	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running}}
 	wantPage(t, f.submit("/ui/releases/pin", form), 400, "package D is not")
 	release.Behind = "no leader"
 	f.answers[check] = release

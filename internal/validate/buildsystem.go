@@ -33,7 +33,7 @@ func IsBuildSystemPath(path string) bool { return buildSystemPath().MatchString(
 func MarkBuildSystemFiles(files []File) {
 	hasProduct := slices.ContainsFunc(files, func(f File) bool { return f.Source == "" && !IsBuildSystemPath(f.Path) })
 	for i, f := range files {
-		files[i].BuildSystem = hasProduct && f.Source == "" && !f.Stored && IsBuildSystemPath(f.Path)
+		files[i].BuildSystem = hasProduct && f.Source == "" && IsBuildSystemPath(f.Path)
 	}
 }
 

@@ -27,6 +27,8 @@ type File struct {
 	Packed string         `json:"packed"`           // path of the packed blob on this node's disk; may be empty if Known is set
 	Stored bool           `json:"stored,omitempty"` // as in validate.File
 	Known  []byte         `json:"known,omitempty"`  // Result.Entry of an earlier validation
+
+	BuildSystem bool `json:"build_system,omitempty"` // as in validate.File
 }
 
 // A Validation is the job to check the files of one package.
@@ -90,7 +92,7 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 	for !line.End {
 		f := line.File
 		file := validate.File{
-			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored,
+			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored, BuildSystem: f.BuildSystem,
 			Open: func() (validate.ReaderAtCloser, error) { return f.open() }, Prove: f.prove, CRC32: f.crc32,
 		}
 		if len(f.Known) > 0 {
@@ -101,7 +103,6 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 			return last, err
 		}
 	}
-	validate.MarkBuildSystemFiles(files)
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
 	report, err := validate.Package(ctx, files, validate.Options{Policy: line.Policy, Memory: memory, Checked: newProgress(a).count})

@@ -22,13 +22,30 @@ const (
 func (v *Validator) packageFiles(id catalog.PackageID) (files []child.File, err error) {
 	for after := -1; ; {
 		page, err := v.fsm.Files(id, after, filesPerPage)
-		if err != nil || len(page) == 0 {
-			return files, err
+		if err != nil {
+			return nil, err
+		}
+		if len(page) == 0 {
+			markBuildSystemFiles(files)
+			return files, nil
 		}
 		for _, f := range page {
 			after = f.No
 			files = append(files, child.File{No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256})
 		}
+	}
+}
+
+// markBuildSystemFiles sets the BuildSystem field of a package's files. The child process cannot do that, because the result depends
+// on the whole package, and some jobs contain only part of it.
+func markBuildSystemFiles(files []child.File) {
+	marked := make([]validate.File, len(files))
+	for i, f := range files {
+		marked[i] = validate.File{Path: f.Path, Source: f.Source}
+	}
+	validate.MarkBuildSystemFiles(marked)
+	for i, f := range marked {
+		files[i].BuildSystem = f.BuildSystem
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // these files would conflict. It raises the rank of a PDB that has only gained a source index, if its product has pushed the original.
 //
 // To find such files, demoteAltered has a child process check the altered files together with the served ones, as if all
-// were in one package. If the policy denies GEN-SAME-ID, the package fails instead.
+// were in one package. If the policy denies GEN-SAME-ID, the package fails instead, unless the file belongs to the build system.
 func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) error {
 	altered, served, err := v.findConflicts(p, files, report)
 	if err != nil || len(altered) == 0 {
@@ -66,7 +66,8 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 	for k, i := range altered {
 		for j := range joint.Files[first+k].Findings {
 			f := &joint.Files[first+k].Findings[j]
-			if f.Message = namer.Replace(f.Message); f.Code == "GEN-SAME-ID" {
+			f.Message = namer.Replace(f.Message)
+			if f.Code == "GEN-SAME-ID" && !files[i].BuildSystem {
 				policy.Weigh(f)
 			}
 		}

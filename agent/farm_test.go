@@ -175,8 +175,9 @@ func TestSlowSenderStepsBack(t *testing.T) {
 	cfg.Raw = true
 	cfg.Uploads = 1
 	c.pushGood(cfg)
-	if asked.Load() != 2 {
-		t.Errorf("the push asked for the offset %d times, want 2", asked.Load())
+	// Stepping back cancels the last part, which may already have reached the node. So the push can need another attempt.
+	if asked.Load() < 2 {
+		t.Errorf("the push asked for the offset %d times, want at least 2", asked.Load())
 	}
 }
 

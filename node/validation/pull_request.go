@@ -16,18 +16,22 @@ func (v *Validator) replacesPullRequest(p catalog.Package, r catalog.FileReport,
 	if p.IsPullRequest() || !isAboutRank || len(rivals) != 1 || !v.isPullRequestOf(p.Product, catalog.PackageID(rivals[0])) {
 		return false
 	}
+	file := catalog.PushedFile{Package: p, Kind: r.Kind, Quality: r.Quality}
 	return !slices.ContainsFunc(r.Keys, func(k catalog.RankedKey) bool {
 		served, err := v.fsm.Lookup(k.Key.Index())
-		if err != nil {
-			return true
-		}
-		return len(served) > 0 && served[0].Digest != digest && !v.isPullRequestOf(p.Product, served[0].Package)
+		return err != nil || len(served) > 0 && served[0].Digest != digest && !v.isReplacedBy(file, served[0])
 	})
 }
 
 func (v *Validator) isPullRequestOf(product string, id catalog.PackageID) bool {
 	other, err := v.fsm.Package(id)
 	return err == nil && other.Product == product && other.IsPullRequest()
+}
+
+func (v *Validator) isReplacedBy(file catalog.PushedFile, served catalog.Candidate) bool {
+	p, packageErr := v.fsm.Package(served.Package)
+	f, fileErr := v.fsm.File(served.Package, served.File)
+	return packageErr == nil && fileErr == nil && file.ReplacesPullRequest(catalog.PushedFile{Package: p, Kind: f.Kind, Quality: f.Quality})
 }
 
 func replacedMessage(f catalog.Finding) string {

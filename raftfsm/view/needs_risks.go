@@ -32,7 +32,8 @@ func (t *tracer) addRisks(tx *bolt.Tx, key symid.Key, offers []offer) {
 	}
 }
 
-// addRiskOfRegularBuild keeps a pull request's file from replacing the different one that lookups prefer to it.
+// addRiskOfRegularBuild keeps a pull request's file from replacing the different one that lookups prefer to it. To avoid
+// reading versions, it assumes that catalog.PushedFile.ReplacesPullRequest holds within a product, which can only keep more.
 func (t *tracer) addRiskOfRegularBuild(tx *bolt.Tx, reader catalog.Limit, key symid.Key, offers []offer) {
 	best := offers[0]
 	keptByOldVersions := t.mode == TraceCandidates && best.pkg.doomed && t.views.PredatesPins(best.pkg.verdict)

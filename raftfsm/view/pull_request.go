@@ -4,17 +4,17 @@ import (
 	"bytes"
 	"slices"
 
+	bolt "go.etcd.io/bbolt"
+
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
-	"symkeep/raftfsm/internal/pins"
 	"symkeep/raftfsm/schema"
 )
 
 // A pull request may build a binary with the same ID as a release, for example without its signature. Its file must not be served
 // instead of the release's, even if it came first. Only lookups apply this rule, so the state machine does not depend on it.
 
-// preferRegularBuild returns the file to serve for a key, if the best one by rank and age is from a pull request. The
-// best other file replaces it, provided that it is from the same product, and has the same version or as much debug information.
+// preferRegularBuild returns the file to serve for a key, if the best one by rank and age is from a pull request.
 func preferRegularBuild(tx scopedTx, key symid.IndexKey, best catalog.Candidate) catalog.Candidate {
 	tx = tx.withSeeker()
 	tx.skipsPullRequests = true
@@ -22,18 +22,21 @@ func preferRegularBuild(tx scopedTx, key symid.IndexKey, best catalog.Candidate)
 	if !found || regular.Digest == best.Digest {
 		return best
 	}
-	proposed, proposedErr := schema.PackageByID(tx.Tx, best.Package)
-	other, otherErr := schema.PackageByID(tx.Tx, regular.Package)
-	if proposedErr != nil || otherErr != nil || proposed.Product != other.Product {
-		return best
-	}
-	sel := newSelector(tx, key)
-	wanted := sel.describe(best).quality
-	sameVersion := pins.VersionOf(proposed.Package) == pins.VersionOf(other.Package)
-	if sameVersion || sel.describe(regular).quality&wanted == wanted {
+	file, fileFound := pushedFile(tx.Tx, regular)
+	proposed, proposedFound := pushedFile(tx.Tx, best)
+	if fileFound && proposedFound && file.ReplacesPullRequest(proposed) {
 		return regular
 	}
 	return best
+}
+
+func pushedFile(tx *bolt.Tx, c catalog.Candidate) (_ catalog.PushedFile, found bool) {
+	p, err := schema.PackageByID(tx, c.Package)
+	file := schema.FileByNo(tx, c.Package, c.File)
+	if err != nil || file == nil || file.Report == nil {
+		return catalog.PushedFile{}, false
+	}
+	return catalog.PushedFile{Package: p.Package, Kind: file.Report.Kind, Quality: file.Report.Quality}, true
 }
 
 // withRegularBuildFirst applies preferRegularBuild to a list that starts with the best file.

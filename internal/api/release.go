@@ -164,7 +164,7 @@ type UnfixedFailures struct {
 	Packages []catalog.Package `json:"packages"`       // at most 20, with their platforms
 	More     bool              `json:"more,omitempty"` // there are older ones
 
-	Releases []ReleaseSummary `json:"releases,omitempty"` // the latest version of each product, if it has new gaps
+	Releases []ReleaseSummary `json:"releases,omitempty"` // the latest versions and recent pinned releases that have new gaps
 }
 
 // CheckRelease checks a version.

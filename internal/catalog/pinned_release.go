@@ -57,7 +57,7 @@ func (r PinnedRelease) Equal(o PinnedRelease) bool {
 	return r.IsPinned() == o.IsPinned() && r.OnlyPullRequests == o.OnlyPullRequests && slices.Equal(r.Commits, o.Commits)
 }
 
-// AddCommitOf makes a package's commit one of the pinned commits. Those of pull requests count only while there is no other.
+// AddCommitOf makes a package's commit one of the pinned commits. A pull request's commit counts only until a regular build is pinned.
 func (r *PinnedRelease) AddCommitOf(p Package) {
 	c := commitOf(p)
 	if !c.PullRequest && r.PinsOnlyPullRequests() {

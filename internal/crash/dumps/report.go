@@ -102,7 +102,7 @@ func isExempt(m api.ModuleReport, inSystemPath bool) bool {
 	if !inOtherProduct && (inSystemPath || inSystemProduct) {
 		b.Product = catalog.SystemProduct
 	}
-	if len(m.Keys) > 0 { // without an ID, the name may be that of a pushed file
+	if len(m.Keys) > 0 { // a module without an ID may only share its name with a pushed file
 		b.Runtime, b.HasLines = runtimes.KindOf(runtimes.File{Path: m.Module}), inOtherProduct
 	}
 	return exempt.Of(b) != catalog.NotExempt

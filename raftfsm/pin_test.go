@@ -7,25 +7,81 @@ import (
 	"symkeep/raftfsm"
 )
 
-var linkedFindings = []catalog.Finding{{Code: "ELF-ALTLINK", Severity: catalog.Info, Message: "a", Links: catalog.FindingLinks{
-	Needs: "a\nb", PDBName: "a.pdb", PDBID: "00112233445566778899AABBCCDDEEFF1", Packages: catalog.TextList(pkg(2)), Redacted: "b",
-}}}
+func TestPinAndPurge(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	w.good(1, 1, 1, key("a.pdb", 1))
+	w.good(2, 2, 1, key("b.pdb", 2))
+	state := func(n int) catalog.Package {
+		t.Helper()
+		p, err := w.fsm.Package(pkg(n))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
 
-var samplesPins = []raftfsm.Command{
-	raftfsm.PinRelease{Product: "game", Version: "1.0", By: "build", Reason: "shipped"},
-	raftfsm.WithdrawDependencies{Product: "game", Version: "1.0", Dependencies: sampleDependencies},
-	raftfsm.ExpirePackage{Package: pkg(1), Planned: 7},
-	raftfsm.PurgePackage{Package: pkg(1), At: at, Planned: 7},
-	raftfsm.AddFindings{Package: pkg(1), Token: 42, Findings: linkedFindings},
-	raftfsm.AddFindingLists{Package: pkg(1), Token: 42, Lists: []raftfsm.FindingList{{Findings: linkedFindings}}},
-	raftfsm.RecordVerdict{Package: pkg(1), Token: 42, Findings: linkedFindings, At: at},
+	w.ok(raftfsm.PinPackage{Package: pkg(1), Pinned: true, By: "ann", Reason: "release"})
+	if p := state(1); p.Pin != "pinned by ann: release" {
+		t.Errorf("pin = %q", p.Pin)
+	}
+	w.refuse(raftfsm.DeletePackage{Package: pkg(1), At: at}, catalog.ErrConflict)
+	w.refuse(raftfsm.PurgePackage{Package: pkg(1)}, catalog.ErrConflict)
+	w.ok(raftfsm.PinPackage{Package: pkg(1)})
+	w.ok(raftfsm.DeletePackage{Package: pkg(1), At: at})
+	w.refuse(raftfsm.PinPackage{Package: pkg(1), Pinned: true}, catalog.ErrConflict)
+
+	for _, n := range []int{1, 2} { // one from the trash, one that is still served
+		w.ok(raftfsm.PurgePackage{Package: pkg(n), By: "ann", Reason: "has a secret"})
+		if p := state(n); p.State != catalog.StatePurged || p.Reason != "purged by ann: has a secret" {
+			t.Errorf("package %d is %s, %s, want purged, with the reason", n, p.State, p.Reason)
+		}
+		w.refuse(raftfsm.UndeletePackage{Package: pkg(n)}, catalog.ErrConflict)
+	}
+	w.ok(raftfsm.Sweep{Limit: 1000})
+	for _, n := range []int{1, 2} {
+		if b, err := w.fsm.Blob(dig(n)); err == nil && b.Refs != 0 {
+			t.Errorf("blob %d has %d references after the sweep, want none", n, b.Refs)
+		}
+	}
+	idle, err := w.fsm.RetireCandidates(1<<40, 10)
+	if err != nil || len(idle) != 2 {
+		t.Errorf("%d blobs are to be retired at once, %v, want both", len(idle), err)
+	}
+	w.check()
 }
 
-func TestPinCommandsRequireLevel(t *testing.T) {
+// TestUnpinTag expects that PinPackage lifts the pin of a tag from level 8 on. Below it, the row must stay as former versions
+// leave it.
+func TestUnpinTag(t *testing.T) {
 	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeaturePins - 1})
-	for _, c := range samplesPins {
-		w.refuse(c, catalog.ErrConflict)
-		commandGolden(t, c, "-level17-pins")
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	w.ok(raftfsm.OpenPackage{ID: pkg(1), IdempotencyKey: "1", Product: "app", Version: "1", Labels: map[string]string{catalog.LabelTag: "v1"}, LeaseMillis: 1000})
+	for _, tt := range []struct {
+		level int
+		want  bool
+	}{{raftfsm.FeatureRules, false}, {raftfsm.FeatureOwners, true}} {
+		w.ok(raftfsm.RaiseFeature{Level: tt.level})
+		w.ok(raftfsm.PinPackage{Package: pkg(1)})
+		if p, err := w.fsm.Package(pkg(1)); err != nil || p.Unpinned != tt.want {
+			t.Errorf("level %d: unpinned = %t, %v, want %t", tt.level, p.Unpinned, err, tt.want)
+		}
 	}
+}
+
+func TestPackagesUsed(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	since := w.fsm.UsesSince()
+	w.ok(raftfsm.Tick{Millis: 1000})
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	if now := w.fsm.UsesSince(); since == 0 || now != since {
+		t.Errorf("uses are known since %d, and after a repeated command since %d", since, now)
+	}
+	w.good(1, 1, 1, key("a.pdb", 1))
+	w.ok(raftfsm.MarkPackagesUsed{Packages: []catalog.PackageID{pkg(1), pkg(9)}})
+	if p, err := w.fsm.Package(pkg(1)); err != nil || p.Used != w.fsm.ClusterTime() {
+		t.Errorf("used = %d, %v, want the cluster time %d", p.Used, err, w.fsm.ClusterTime())
+	}
+	w.refuse(raftfsm.MarkPackagesUsed{Packages: make([]catalog.PackageID, raftfsm.MaxUsedPackages+1)}, catalog.ErrInvalid)
 }

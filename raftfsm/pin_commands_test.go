@@ -1,0 +1,31 @@
+package raftfsm_test
+
+import (
+	"testing"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+)
+
+var linkedFindings = []catalog.Finding{{Code: "ELF-ALTLINK", Severity: catalog.Info, Message: "a", Links: catalog.FindingLinks{
+	Needs: "a\nb", PDBName: "a.pdb", PDBID: "00112233445566778899AABBCCDDEEFF1", Packages: catalog.TextList(pkg(2)), Redacted: "b",
+}}}
+
+var samplesPins = []raftfsm.Command{
+	raftfsm.PinRelease{Product: "game", Version: "1.0", By: "build", Reason: "shipped"},
+	raftfsm.WithdrawDependencies{Product: "game", Version: "1.0", Dependencies: sampleDependencies},
+	raftfsm.ExpirePackage{Package: pkg(1), Planned: 7},
+	raftfsm.PurgePackage{Package: pkg(1), At: at, Planned: 7},
+	raftfsm.AddFindings{Package: pkg(1), Token: 42, Findings: linkedFindings},
+	raftfsm.AddFindingLists{Package: pkg(1), Token: 42, Lists: []raftfsm.FindingList{{Findings: linkedFindings}}},
+	raftfsm.RecordVerdict{Package: pkg(1), Token: 42, Findings: linkedFindings, At: at},
+}
+
+func TestPinCommandsRequireLevel(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeaturePins - 1})
+	for _, c := range samplesPins {
+		w.refuse(c, catalog.ErrConflict)
+		commandGolden(t, c, "-level17-pins")
+	}
+}

@@ -230,6 +230,9 @@ func (n *Node) sweep(ctx context.Context) error {
 		return err
 	}
 	for more := due; more; {
+		if wait, err := n.fsm.SweepShouldWait(); wait || err != nil {
+			return err
+		}
 		v, _, err := cluster.Value[raftfsm.SweepValue](n.leader.Propose(ctx, raftfsm.Sweep{Limit: upkeepRows}))
 		if err != nil {
 			return err

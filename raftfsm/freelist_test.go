@@ -8,6 +8,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -64,4 +65,40 @@ func TestOpenCorruptFileWithoutFreelist(t *testing.T) {
 	if _, err := raftfsm.Open(w.path); !errors.Is(err, schema.ErrDamaged) {
 		t.Errorf("Open = %v, want ErrDamaged", err)
 	}
+}
+
+func TestSweepWaitsForLongRead(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRules})
+	w.good(1, 1, 1, key("a.pdb", 1))
+	w.good(2, 2, 1, key("b.pdb", 2))
+	w.ok(raftfsm.DeletePackage{Package: pkg(1), At: at})
+	w.pass(14 * day)
+	w.ok(raftfsm.Sweep{Limit: 3}) // leaves the rows of the deleted package
+	const heldPages = 100
+	wantWait := func(when string, want bool) {
+		t.Helper()
+		if got, err := raftfsm.SweepShouldWaitAbove(w.fsm, heldPages); got != want || err != nil {
+			t.Errorf("%s: the sweep waits: %t, %v, want %t", when, got, err, want)
+		}
+	}
+	w.wantState(pkg(1), catalog.StatePurged)
+
+	reader, _, err := w.fsm.Begin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Rollback()
+	wantWait("at the start of a read", false)
+	for range heldPages {
+		w.pass(1)
+	}
+	wantWait("during a long read", true)
+	w.ok(raftfsm.PurgePackage{Package: pkg(2)})
+	wantWait("after a purge", false)
+	w.sweep(100)
+	wantWait("after sweeping the purge", true)
+	reader.Rollback()
+	w.pass(1)
+	wantWait("after the read", false)
 }

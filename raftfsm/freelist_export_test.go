@@ -1,0 +1,4 @@
+package raftfsm
+
+// SweepShouldWaitAbove is SweepShouldWait with another limit.
+var SweepShouldWaitAbove = (*FSM).sweepShouldWaitAbove

@@ -50,6 +50,17 @@ func TestFixedBaselines(t *testing.T) {
 	})
 }
 
+func TestPullRequestIsNoBaseline(t *testing.T) {
+	playAll(t, raftfsm.FeaturePins, map[string]string{
+		"first build number": "1.0 good a tag=v1.0, 2 good a x pr=9 branch=x, 3 good a branch=main, 3 < 1.0, 3 =",
+		"first version":      "1 good a x pr=9 branch=x, 2 good a branch=main, 2 <, 2 =",
+		"new series":         "1.0.8 good a x pr=9 branch=x, 1.1.0 good a branch=main, 1.1.0 <, 1.1.0 =",
+		"without a branch":   "1 good a b, 2 good a x pr=9, 3 good a, 3 < 1, 3 = +not-pushed[b]",
+		"also built on main": "1 good a pr=9 branch=x, 1 good a b branch=main, 2 good a branch=main, 2 = +not-pushed[b]",
+		"same pull request":  "1 good a branch=main, 2 good a x pr=9 branch=x, 3 good a pr=9 branch=x, 3 = +not-pushed[x]",
+	})
+}
+
 func TestAcceptanceScope(t *testing.T) {
 	playAll(t, raftfsm.FeatureReleases, map[string]string{
 		"dropped on another branch": "1.4.0 good a b, 2.0.0 good a, all 2.0.0, 1.4.1 good a, 2.1.0 good a, 3.0.0 good a, 3.0.0 =, 1.4.1 = +not-pushed[b]",

@@ -150,12 +150,18 @@ func (l *lineage) unrecorded(after uint64) (list []catalog.Baselines) {
 // choose selects the baselines of a version among those that became good before it.
 func (l *lineage) choose(v *version) *catalog.Baselines {
 	chosen := &catalog.Baselines{Version: v.recordName()}
-	isEarlier := func(o *version) bool { return o.firstGood() < v.firstGood() }
-	chosen.Compared = l.searchTracks(v, func(o *version) bool { return isEarlier(o) && l.hasKnownPrograms(o) })
+	skipsPullRequests := !v.isPullRequest() && l.fsm.FeatureLevel() >= raftfsm.FeaturePins
+	isCandidate := func(o *version) bool {
+		if skipsPullRequests && o.isPullRequest() {
+			return false
+		}
+		return o.firstGood() < v.firstGood()
+	}
+	chosen.Compared = l.searchTracks(v, func(o *version) bool { return isCandidate(o) && l.hasKnownPrograms(o) })
 	if len(chosen.Compared) > 0 {
 		return chosen
 	}
-	if deleted := l.searchTracks(v, isEarlier); len(deleted) > 0 {
+	if deleted := l.searchTracks(v, isCandidate); len(deleted) > 0 {
 		chosen.Deleted = deleted[0]
 	}
 	return chosen

@@ -85,3 +85,20 @@ func TestChangedCopyWithoutID(t *testing.T) {
 	w.play(t, "app", "accept lic.so")
 	want("an accepted name", "")
 }
+
+// A shipped file whose push has failed must not be reported as never pushed, or `release accept --all` would waive it in later versions.
+func TestShippedFileOfIncompletePush(t *testing.T) {
+	for state, kind := range map[string]api.GapKind{"failed": api.GapFailed, "expired": api.GapFailed, "open": api.GapUnfinished} {
+		w := newWorld(t)
+		w.push("app", "1 good a")
+		id := w.push("app", "1 "+state+" b")
+		q := api.ReleaseRequest{Product: "app", Version: "1", Shipped: []catalog.File{w.elf("b"), w.elf("c")}}
+		if got, want := w.gaps(t, q), "+"+string(kind)+"[b]not-pushed[c]"; got != want {
+			t.Errorf("%s: gaps = %q, want %q", state, got, want)
+		}
+		q.Ignore = []string{string(id)}
+		if got, want := w.gaps(t, q), "not-pushed[b c]"; got != want {
+			t.Errorf("%s: gaps if the push is ignored = %q, want %q", state, got, want)
+		}
+	}
+}

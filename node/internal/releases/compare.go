@@ -67,10 +67,6 @@ func (c *checker) compareProgram(old, g *program) {
 }
 
 func (c *checker) reportMissing(missing []*program) {
-	reported := map[string][]*program{} // in packages that are gaps already, by family
-	for _, g := range c.blocked {
-		reported[g.family()] = append(reported[g.family()], g)
-	}
 	deleted := slices.DeleteFunc(join(c.deleted), func(g *program) bool { return g.replaced || g.needsNoLines() })
 	deleted = unpaired(deleted, c.programs)
 	inTrash, needed := pairPrograms(missing, deleted), map[*program]bool{}
@@ -78,7 +74,7 @@ func (c *checker) reportMissing(missing []*program) {
 		x, version := old.gap(api.GapNotPushed), old.main.from.Version
 		x.after, x.old = version, old.remembered
 		switch g := inTrash[old]; {
-		case slices.ContainsFunc(reported[old.family()], func(g *program) bool { return g.platform == old.platform }):
+		case c.isBlocked(old):
 			continue
 		case g != nil:
 			needed[g], x.kind, x.pkg = true, api.GapDeleted, g.main.from.ID

@@ -38,7 +38,7 @@ type report struct {
 	names       map[string]bool // of programs, folded like patterns
 	present     map[string]bool // PLATFORM/NAME and PLATFORM/PATH of the programs of this version
 	unconfirmed []*unconfirmedGap
-	blocked     []*program // in packages that are gaps
+	blocked     map[string][]*program // in packages that are gaps, by family
 
 	assignment assignment
 	assigned   map[gapQuery]*catalog.Acceptance // results of scopedAcceptanceOf
@@ -50,6 +50,7 @@ func newReport(q api.ReleaseRequest, a acceptanceIndex) *report {
 	r.assigned = map[gapQuery]*catalog.Acceptance{}
 	r.beginAssignment(nil)
 	r.present = map[string]bool{}
+	r.blocked = map[string][]*program{}
 	r.Release = api.Release{Product: q.Product, Version: q.Version, Platforms: []api.ReleasePlatform{}, Gaps: []api.ReleaseGap{}, Notes: []api.ReleaseGap{}}
 	r.ignore(q.Ignore)
 	return r
@@ -113,9 +114,15 @@ func (r *report) addPackageGap(g gap, programs []*program) {
 		g.platform, g.folder = p.platform, path.Dir(p.main.path)
 		r.addGap(g, p.main.name)
 		if !r.applyExemptions(g, p.main.name).ignored {
-			r.blocked = append(r.blocked, p)
+			r.blocked[p.family()] = append(r.blocked[p.family()], p)
 		}
 	}
+}
+
+// isBlocked reports whether a program is in a package that is already a gap, such as a failed push. It must not also be reported as not
+// pushed, because a waiver for that gap would outlast the failure.
+func (r *report) isBlocked(g *program) bool {
+	return slices.ContainsFunc(r.blocked[g.family()], func(b *program) bool { return b.mayBe(g.platform) })
 }
 
 // addNote reports something that does not fail the check. Unlike a gap, a note has no advice.

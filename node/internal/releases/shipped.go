@@ -145,6 +145,8 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 		x.next = "Ship the file that was built for this version, or push this file as part of the version."
 	case at >= 0:
 		x.text, x.next = "The shipped file does not match the build that was pushed.", "Push the symbols for this build, or ship the build that was pushed."
+	case c.isBlocked(g):
+		return
 	default:
 		x.kind, x.text, x.next = api.GapNotPushed, "No good package contains symbols for the shipped file.", adviceOnUnpushed
 		x.old = true

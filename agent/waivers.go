@@ -14,7 +14,7 @@ import (
 func (rules clusterRules) excuseWaived(ctx context.Context, r api.Result, files []File, cfg Config) {
 	q := api.WaivedRequest{Product: cfg.Product, Version: cfg.Version, Labels: cfg.Labels}
 	for _, f := range r.Files {
-		if slices.ContainsFunc(f.Findings, isMissingLinesError) {
+		if slices.ContainsFunc(f.Findings, validate.IsWaivableError) {
 			q.Files = append(q.Files, catalog.File{Path: f.Path, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs})
 		}
 	}
@@ -35,8 +35,4 @@ func (rules clusterRules) excuseWaived(ctx context.Context, r api.Result, files 
 			validate.Excuse(f.Findings, cfg.Product, true)
 		}
 	}
-}
-
-func isMissingLinesError(f catalog.Finding) bool {
-	return f.Code == validate.CodeNoLines && f.Severity == catalog.Error
 }

@@ -209,6 +209,7 @@ func TestAdviceOnBuilds(t *testing.T) {
 	runAdviceCases(t, newCluster(t, 1, nil).nodes[0], []adviceCase{
 		{"vendor library", acceptVendorLibrary},
 		{"binary without an ID", acceptBinaryWithoutID},
+		{"only a binary without an ID", acceptLoneBinaryWithoutID},
 		{"unknown file", excludeUnknownFile},
 		{"gap", acceptGap},
 		{"omitted binary", deleteFailedPush},
@@ -256,6 +257,19 @@ func acceptBinaryWithoutID(u *adviceUser) {
 	u.follow(u.run(3, push), "release accept", "PRODUCT", "noid", "FILE", "helper")
 	u.run(0, push)
 	u.run(0, "release check noid 1")
+}
+
+func acceptLoneBinaryWithoutID(u *adviceUser) {
+	u.build("out/app")
+	u.build("out/liblic.so", "-shared", "-s", "-Wl,--build-id=none")
+	u.push(0, "--product lone --version 1 out/app")
+	const args = "--product lone --version 1 out/liblic.so"
+	u.follow(u.run(3, "push "+args), "release accept", "PRODUCT", "lone", "FILE", "liblic.so")
+	u.push(3, "--deny ELF-NOID "+args)
+	for _, flags := range []string{"", "--fail-fast ", "--fail-fast --require lines "} {
+		u.push(0, flags+args)
+	}
+	u.run(0, "release check lone 1 out")
 }
 
 func excludeUnknownFile(u *adviceUser) {

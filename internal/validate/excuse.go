@@ -25,6 +25,10 @@ var missingLinesCodes = []string{
 
 func reportsMissingLines(code string) bool { return slices.Contains(missingLinesCodes, code) }
 
+func reportsMissingID(code string) bool {
+	return code != "GEN-EMPTY" && slices.Contains(notServed, code)
+}
+
 // EffectivePolicy combines the policy of a push with the policy of the cluster. Only the push itself can require line information for
 // the system product.
 func EffectivePolicy(product string, push, cluster catalog.Policy) catalog.Policy {
@@ -44,10 +48,20 @@ func Excuse(findings []catalog.Finding, product string, waived bool) {
 		switch {
 		case reason == catalog.ExemptSystem && isWarning && reportsMissingLines(f.Code):
 			makeInfo(f, reasonSystem)
-		case reason == catalog.ExemptWaiver && reportsGap(*f) && (isWarning || f.Code == CodeNoLines && f.Severity == catalog.Error):
+		case reason == catalog.ExemptWaiver && reportsGap(*f) && (isWarning || IsWaivableError(*f)):
+			f.Message = strings.Replace(f.Message, "; "+reasonNothingServed, "", 1)
 			makeInfo(f, reasonWaiver)
 		}
 	}
+}
+
+// IsWaivableError reports whether a waiver for the file would excuse an error. Such an error comes from `--require lines`, or from a
+// package in which no file has an ID.
+func IsWaivableError(f catalog.Finding) bool {
+	if f.Severity != catalog.Error {
+		return false
+	}
+	return f.Code == CodeNoLines || reportsMissingID(f.Code) && f.Policy != catalog.Denied
 }
 
 // IsExcused reports whether a finding is informational only because its file is a runtime library, a system library or waived.
@@ -61,7 +75,6 @@ func LacksLines(findings []catalog.Finding) bool { return slices.ContainsFunc(fi
 
 // reportsGap reports whether a finding is about missing line information or a missing ID, and no other package has closed that gap.
 func reportsGap(f catalog.Finding) bool {
-	lacksID := f.Code != "GEN-EMPTY" && slices.Contains(notServed, f.Code)
 	foundElsewhere := f.Severity == catalog.Info && len(f.NeededKeys()) > 0
-	return lacksID || reportsMissingLines(f.Code) && !foundElsewhere
+	return reportsMissingID(f.Code) || reportsMissingLines(f.Code) && !foundElsewhere
 }

@@ -1,6 +1,7 @@
 package validate_test
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -37,6 +38,29 @@ func TestExcuse(t *testing.T) {
 		}
 		if isInfo := findings[0].Severity == catalog.Info; validate.IsExcused(findings[0]) != isInfo || !validate.LacksLines(findings) {
 			t.Errorf("%+v: the stored finding %+v loses the reason or the gap", tt, findings[0])
+		}
+	}
+}
+
+func TestWaiverForPackageWithoutIDs(t *testing.T) {
+	noID := file("liblic.so", bytes.Replace(parserData(t, "elf", "tiny.so"), []byte("\x03\x00\x00\x00GNU\x00"), []byte("\x03\x00\x00\x00XYZ\x00"), 1))
+	for _, tt := range []struct {
+		file validate.File
+		deny string
+		want string
+	}{
+		{noID, "", "info ELF-NOID"},
+		{noID, "ELF-NOID", "error ELF-NOID"},
+		{file("empty.exe", nil), "", "error GEN-EMPTY"},
+	} {
+		report := judgeUnder(t, catalog.Policy{Deny: strings.Fields(tt.deny)}, tt.file)
+		findings := report.Files[0].Findings
+		validate.Excuse(findings, "shop", true)
+		if got := strings.Join(codes(report, 0), " "); got != tt.want {
+			t.Errorf("%s, denying %q: findings = %q, want %q", tt.file.Path, tt.deny, got, tt.want)
+		}
+		if f := findings[0]; f.Severity == catalog.Info && strings.Contains(f.Message, "error") {
+			t.Errorf("the waived finding still calls itself an error: %s", f.Message)
 		}
 	}
 }

@@ -37,8 +37,10 @@ func (s *subject) excuseUnserved() {
 	}
 }
 
-// requireServed makes these findings errors if the package has nothing that can be served. A package of
-// a symbol index alone fails, too. Source files and build system files do not count.
+const reasonNothingServed = "this is an error because no file in the package can be served"
+
+// requireServed makes these findings errors if the package has nothing that can be served, although a waiver can still excuse them.
+// A package of a symbol index alone fails, too. Source files and build system files do not count.
 func (p *pkg) requireServed() {
 	servesSymbols := func(s *subject) bool { return !s.ignored && s.Source == "" && !s.BuildSystem && len(s.Keys) > 0 }
 	if slices.ContainsFunc(p.subjects, servesSymbols) {
@@ -50,10 +52,10 @@ func (p *pkg) requireServed() {
 		}
 		for i := range s.found {
 			if f := &s.found[i]; slices.Contains(notServed, f.Code) {
-				if f.Severity != catalog.Error || f.Policy != "" {
-					f.Message = withReason(f.Finding, "this is an error because no file in the package can be served")
+				if f.Severity != catalog.Error {
+					f.Message = withReason(f.Finding, reasonNothingServed)
+					f.Severity, f.Policy = catalog.Error, ""
 				}
-				f.Severity, f.Policy = catalog.Error, ""
 			}
 		}
 	}

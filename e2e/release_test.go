@@ -72,7 +72,7 @@ const releaseSteps = `
 
 3 push shop 2.4.0 @/garbled
 0 push shop 2.4.0 @/2.3.0/linux/shop @/universal @/wasm @/mobile
-3 check shop 2.4.0 | Windows: pay.pdb (new) The push failed | Linux arm64, macOS arm64, Windows x64: | libpay-2.3.0.so (new) Present in 2.3.0, but missing | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
+3 check shop 2.4.0 | Windows: pay.pdb (new) The push failed | Linux arm64, macOS arm64: | Windows x64: shop.exe (new) | libpay-2.3.0.so (new) Present in 2.3.0, but missing | macOS x64 1 0 0 of 1 | WebAssembly 1 0 1 of 1 | Android arm64 1 | iOS arm64 1
 
 0 push till 1.0.0 @/2.2.0
 0 push till 1.0.1 @/2.3.0/linux

@@ -1,7 +1,6 @@
 package validate_test
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
@@ -43,7 +42,7 @@ func TestExcuse(t *testing.T) {
 }
 
 func TestWaiverForPackageWithoutIDs(t *testing.T) {
-	noID := file("liblic.so", bytes.Replace(parserData(t, "elf", "tiny.so"), []byte("\x03\x00\x00\x00GNU\x00"), []byte("\x03\x00\x00\x00XYZ\x00"), 1))
+	noID := file("liblic.so", withoutBuildID(parserData(t, "elf", "tiny.so")))
 	for _, tt := range []struct {
 		file validate.File
 		deny string

@@ -1,7 +1,6 @@
 package validate_test
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -15,11 +14,11 @@ import (
 // if the policy denies the code.
 func TestUnserved(t *testing.T) {
 	elf := parserData(t, "elf", "tiny.so")
-	noID := bytes.Replace(elf, []byte("\x03\x00\x00\x00GNU\x00"), []byte("\x03\x00\x00\x00XYZ\x00"), 1)
+	noID := withoutBuildID(elf)
 	zeroPDB := goodPDB
 	zeroPDB.GUID = [16]byte{}
 	split := parserData(t, "elf", "split5.so") // without its .dwo
-	split = bytes.Replace(split, []byte("\x03\x00\x00\x00GNU\x00"), []byte("\x03\x00\x00\x00XYZ\x00"), 1)
+	split = withoutBuildID(split)
 	served := file("good.exe", symfiletest.PE{Timestamp: 7}.Bytes())
 	for _, tt := range []struct {
 		name    string

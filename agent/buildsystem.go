@@ -28,7 +28,7 @@ func screenBuildSystemFiles(ctx context.Context, files []File, cfg Config) error
 		for i, finding := range checked.Findings {
 			if finding.Code == validate.CodePrivate { // harmless once the file is left out
 				f.Ignored = true
-				checked.Findings[i] = catalog.Finding{Code: finding.Code, Severity: catalog.Info, Message: finding.Message}
+				checked.Findings[i] = catalog.NewFinding(finding.Code, catalog.Info, finding.Message)
 			}
 		}
 		if f.Ignored {

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/symid"
 	"symkeep/internal/validate/causes"
 )
 
@@ -54,7 +55,7 @@ func writeCause(s *strings.Builder, c causes.Cause) {
 	write := func(f causes.Finding, text string) {
 		fmt.Fprintf(s, "%-8s %s: %s\n         %s\n", f.Severity, cmp.Or(CleanLine(f.Path), "package"), f.Label(), strings.ReplaceAll(text, "\n", "\n         "))
 	}
-	write(c.Finding, c.Brief())
+	write(c.Finding, c.BriefParts(symid.BaseName(c.Path)).Message())
 	for _, f := range c.Consequences {
 		write(f, "caused by the finding for "+CleanLine(c.Path)+" above")
 	}

@@ -13,8 +13,8 @@ import (
 // is refused with ErrConflict, and members of an earlier version could not decode it: a leader proposes
 // nothing above the level in use.
 func Requires(c Command) int {
-	if linksFindings(c) {
-		return FeaturePins
+	if level := levelOfFindings(c); level > MinFeature {
+		return level
 	}
 	if extendsRetention(c) {
 		return FeatureReleases

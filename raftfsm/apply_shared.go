@@ -101,9 +101,9 @@ func (a *admission) record(policy catalog.Policy) {
 		other := s.mustRow(c.other.Package)
 		s.addFindingOnce(other, c.other.File, sharedFinding(view.Yields, c.key, other, r))
 		s.putPackage(other)
-		s.addFindingOnce(r, c.file, catalog.Finding{Code: codeSameID, Severity: catalog.Warning, Message: fmt.Sprintf(
+		s.addFindingOnce(r, c.file, catalog.NewFinding(codeSameID, catalog.Warning, fmt.Sprintf(
 			"key %s: package %s of product %q has another file with the same id: readers of both products now get this file", keyText(c.key), other.ID, other.Product),
-			Links: catalog.LinkTo(other.ID)})
+		).LinkedTo(other.ID))
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.Successions)) {
 		if !slices.Equal(a.Successions[key], schema.Succession(s.tx, key)) {
@@ -124,9 +124,9 @@ func sharedFinding(standing view.Standing, key symid.Key, r, other *schema.Packa
 	if standing == view.Yields {
 		why = "has an equally good file in"
 	}
-	return catalog.Finding{Code: codeOwner, Severity: catalog.Warning, Links: catalog.LinkTo(other.ID), Message: fmt.Sprintf(
+	return catalog.NewFinding(codeOwner, catalog.Warning, fmt.Sprintf(
 		"%s %s product %q (package %s), which the token of this push may not change: readers that are limited to %q get this file, "+
-			"but readers of %q and readers without a limit do not", keyText(key), why, other.Product, other.ID, r.Product, other.Product)}
+			"but readers of %q and readers without a limit do not", keyText(key), why, other.Product, other.ID, r.Product, other.Product)).LinkedTo(other.ID)
 }
 
 // fileFindings returns the findings of the verdict on a file.

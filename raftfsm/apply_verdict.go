@@ -13,8 +13,8 @@ import (
 
 // Codes of findings about two files that have one key and different bytes.
 const (
-	codeConflict = "GEN-CONFLICT" // an error
-	codeSameID   = "GEN-SAME-ID"  // a warning: see catalog.MayShareKey
+	codeConflict = catalog.CodeConflict // an error
+	codeSameID   = "GEN-SAME-ID"        // a warning: see catalog.MayShareKey
 )
 
 // maxConflicts bounds the findings one verdict adds.
@@ -88,20 +88,39 @@ func checkFindings(id catalog.PackageID, findings []catalog.Finding) error {
 	return nil
 }
 
-// linksFindings reports whether a command contains a finding with links, which require FeaturePins.
-func linksFindings(c Command) bool {
-	hasLinks := func(findings []catalog.Finding) bool {
-		return slices.ContainsFunc(findings, func(f catalog.Finding) bool { return f.Links != catalog.FindingLinks{} })
-	}
+// levelOfFindings returns the feature level that the fields of a command's findings require.
+func levelOfFindings(c Command) int {
+	var findings []catalog.Finding
 	switch c := c.(type) {
 	case AddFindings:
-		return hasLinks(c.Findings)
+		findings = c.Findings
 	case RecordVerdict:
-		return hasLinks(c.Findings)
+		findings = c.Findings
 	case AddFindingLists:
-		return slices.ContainsFunc(c.Lists, func(l FindingList) bool { return hasLinks(l.Findings) })
+		for _, l := range c.Lists {
+			findings = append(findings, l.Findings...)
+		}
+	case AddKeys:
+		findings = findingsOf(c.Reports)
+	case addCompactKeys:
+		findings = findingsOf(c.Reports)
+	case RestoreKeys:
+		findings = findingsOf(c.Reports)
 	}
-	return false
+	level := MinFeature
+	for _, f := range findings {
+		for f.StoredAt(level) != f {
+			level++
+		}
+	}
+	return level
+}
+
+func findingsOf(reports []catalog.FileReport) (findings []catalog.Finding) {
+	for _, r := range reports {
+		findings = append(findings, r.Findings...)
+	}
+	return findings
 }
 
 // knownWeight reports whether what a policy did to a finding agrees with its severity.
@@ -120,9 +139,7 @@ func knownWeight(f catalog.Finding) bool {
 // addFindings writes findings from position pos and counts them in the row.
 func (s *state) addFindings(r *schema.PackageRow, token uint64, no, pos int, findings []catalog.Finding) {
 	for i, f := range findings {
-		if s.head.Feature < FeaturePins { // the state machine creates some findings itself
-			f.Links = catalog.FindingLinks{}
-		}
+		f = f.StoredAt(s.head.Feature) // the state machine creates some findings itself
 		s.put(schema.BucketFindings, schema.FindingKey(r.ID, token, no, pos+i), schema.MustJSON(f))
 	}
 	r.Count(findings)
@@ -237,16 +254,16 @@ func (s *state) conflict(r *schema.PackageRow, no int, suspect []byte) *catalog.
 	carried := f.Report.Keys[at].Key
 	rivals := s.searchRivals(r, key, rank, f.Digest)
 	if other, found := rivals.firstConflict(carried, *f.Report); found {
-		return &catalog.Finding{Code: codeConflict, Severity: catalog.Error, Links: catalog.LinkTo(other.Pkg), Message: fmt.Sprintf(
+		return new(catalog.NewFinding(codeConflict, catalog.Error, fmt.Sprintf(
 			"key %s: this file has sha256 %s; package %s, which is good, serves sha256 %s under the same key; "+
-				"build with a fresh id, or delete package %s and retry", s.shownPath(carried), f.Digest, other.Pkg, other.Digest, other.Pkg)}
+				"build with a fresh id, or delete package %s and retry", s.shownPath(carried), f.Digest, other.Pkg, other.Digest, other.Pkg)).LinkedTo(other.Pkg))
 	}
 	if f := s.usurped(r, carried, f.Digest); f != nil {
 		return f
 	}
 	if other, found := rivals.first(); found {
-		return &catalog.Finding{Code: codeSameID, Severity: catalog.Warning, Links: catalog.LinkTo(other.Pkg), Message: fmt.Sprintf(
-			"key %s: package %s has another file with the same id: debuggers get that file", carried.Paths()[0], other.Pkg)}
+		return new(catalog.NewFinding(codeSameID, catalog.Warning, fmt.Sprintf(
+			"key %s: package %s has another file with the same id: debuggers get that file", carried.Paths()[0], other.Pkg)).LinkedTo(other.Pkg))
 	}
 	return nil
 }
@@ -279,8 +296,8 @@ func (s *state) usurped(r *schema.PackageRow, assigned symid.Key, d catalog.Dige
 	if !ok || s.separated(r, c.Package) {
 		return nil
 	}
-	return &catalog.Finding{Code: codeConflict, Severity: catalog.Error, Message: fmt.Sprintf(
+	return new(catalog.NewFinding(codeConflict, catalog.Error, fmt.Sprintf(
 		"key %s: symbol_index.json assigns it to this file, which has sha256 %s; by its own id it is that of %q (sha256 %s) in package %s, "+
 			"which is good and goes on being served; take the entry out of symbol_index.json", s.shownPath(assigned), d, c.Name, c.Digest, c.Package),
-		Links: catalog.LinkTo(c.Package)}
+	).LinkedTo(c.Package))
 }

@@ -49,9 +49,11 @@ const (
 	FeatureCompact = 16
 	// FeaturePins adds pinned releases and the other changes that FORMAT.md lists for this level.
 	FeaturePins = 17
+	// FeatureFacts adds the typed facts of findings, and the other changes that FORMAT.md lists for this level.
+	FeatureFacts = 18
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 17
+	MaxFeature = 18
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

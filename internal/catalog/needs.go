@@ -9,6 +9,7 @@ import (
 // Codes of findings that the catalog reads.
 const (
 	CodeAltLink  = "ELF-ALTLINK"  // a file needs a dwz file that its package does not have
+	CodeConflict = "GEN-CONFLICT" // two files with different content have the same key
 	CodeOwner    = "GEN-OWNER"    // not all readers get a file, because another product has its id
 	CodeNoSource = "GEN-NOSOURCE" // a package has source files, but not all that its debug information names
 )
@@ -28,12 +29,23 @@ type FindingLinks struct {
 	Redacted string   `json:"redacted,omitempty"`
 }
 
-// LinkTo returns the links of a finding that only mentions another package.
-func LinkTo(id PackageID) FindingLinks { return FindingLinks{Packages: TextList(id)} }
+// LinkedTo returns the finding with a link to another package that it mentions.
+func (f Finding) LinkedTo(id PackageID) Finding {
+	f.Links.Packages.Add(string(id))
+	return f
+}
+
+// OtherPackages returns the packages that the finding mentions.
+func (f Finding) OtherPackages() (ids []PackageID) {
+	for _, id := range f.links().Packages.Items() {
+		ids = append(ids, PackageID(id))
+	}
+	return ids
+}
 
 // links returns f.Links, or decodes them from the message of an older finding.
 func (f Finding) links() FindingLinks {
-	if f.Links != (FindingLinks{}) {
+	if f.Facts.Typed || f.Links != (FindingLinks{}) {
 		return f.Links
 	}
 	return decodeOldLinks(f)
@@ -66,12 +78,12 @@ func (f Finding) MissingPDB() (name string, id symid.DebugID, ok bool) {
 // Hiding returns the finding without the details about packages that a reader cannot read. The finding itself stays, because it may
 // explain the verdict.
 func (f Finding) Hiding(isHidden func(PackageID) bool) Finding {
-	links := f.links()
-	if !slices.ContainsFunc(links.Packages.Items(), func(id string) bool { return isHidden(PackageID(id)) }) {
+	if !slices.ContainsFunc(f.OtherPackages(), isHidden) {
 		return f
 	}
+	links := f.links()
 	if links.Redacted == "" {
-		f.Message, f.Links = "to see the details, use a token for all products", FindingLinks{}
+		f.Message, f.Links, f.Facts = "to see the details, use a token for all products", FindingLinks{}, FindingFacts{}
 		return f
 	}
 	f.Message = links.Redacted

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -8,8 +9,9 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// Below feature level 17, the catalog stores a finding without its FindingLinks. This file recovers them from the message, whose form
-// is the same in all versions. The tests in the frozen_text_test.go files keep it that way.
+// Below feature level 17, the catalog stores a finding without its FindingLinks, and below level 18 without its FindingFacts. This file
+// recovers them from the message, and is the only one that reads its words. The state machine replays old logs with these results, so
+// they must never change.
 
 var (
 	foundElsewhere = lazyre.New(`(?:: needs|, and) (.+?), which is in (?:package [0-9A-Z]{26}|another product)`)
@@ -18,7 +20,61 @@ var (
 	namedPackage   = lazyre.New(`package ([0-9A-Z]{26})`)
 	namedHolder    = lazyre.New(`, which is in package [0-9A-Z]{26}`)
 	namedOrigin    = lazyre.New(`: [^:]* is from .* \(package [0-9A-Z]{26}\)[^;]*;`)
+	truncatedFile  = lazyre.New(`: the file is cut off: ([^;]* bytes); `)
 )
+
+// oldReasons has the clause with which the text of a finding ends, for each reason.
+var oldReasons = map[string]Reason{
+	"this is normal for the .NET launcher":                              ReasonLauncher,
+	"this is normal for a runtime library":                              ReasonRuntime,
+	"this is allowed for a dependency inside a single-file application": ReasonBundled,
+	"this is normal for a system library":                               ReasonSystem,
+	"the product has accepted this gap":                                 ReasonWaiver,
+	"no action is needed, because the file belongs to the build system": ReasonBuildSystem,
+	"this build system file is not served":                              ReasonScratchFile,
+	"this bundled file is not served":                                   ReasonBundledUnused,
+	"debuggers get that file, which has the same code":                  ReasonSameCode,
+}
+
+// oldDebugFiles has the texts before and at the end of the name of a debug file in a message.
+var oldDebugFiles = [][2]string{
+	{` its debug file is "`, `"`}, {` its debug link names "`, `"`}, {`: needs "`, `"`}, {` was linked with `, `.pdb `},
+}
+
+func decodeOldFacts(f Finding) FindingFacts {
+	says := func(text string) bool { return strings.Contains(f.Message, text) }
+	facts := FindingFacts{Typed: true, DebugFile: decodeOldDebugFile(f)}
+	if i := strings.LastIndex(f.Message, "; "); i >= 0 {
+		facts.Reason = oldReasons[f.Message[i+2:]]
+	}
+	if facts.Reason == "" && says("; this is an error because no file in the package can be served") {
+		facts.Reason = ReasonNothingServed
+	}
+	facts.NotRuntime = says("; despite its name, the file is not a runtime library")
+	lacksDebugFile := says(" is not in the package") || says(": no dSYM for ") || says(": found no .debug_info")
+	if lacksDebugFile && slices.Contains(oldNoDebugFileCodes, f.Code) {
+		facts.Variant = VariantNoDebugFile
+	}
+	if m := truncatedFile().FindStringSubmatch(f.Message); m != nil {
+		facts.Brief = "the file is truncated: " + m[1]
+	}
+	return facts
+}
+
+var oldNoDebugFileCodes = []string{"GEN-NOLINES", "PE-PDB-MISSING", "ELF-NODEBUG", "ELF-DLINK-MISSING", "MO-DSYM-MISSING", "WASM-NODBG"}
+
+func decodeOldDebugFile(f Finding) string {
+	if name := f.links().PDBName; name != "" {
+		return name
+	}
+	for _, around := range oldDebugFiles {
+		_, rest, _ := strings.Cut(f.Message, around[0])
+		if name, _, ok := strings.Cut(rest, around[1]); ok {
+			return name + strings.TrimRight(around[1], `" `)
+		}
+	}
+	return ""
+}
 
 func decodeOldLinks(f Finding) (links FindingLinks) {
 	if strings.Contains(f.Message, ", which is ") {
@@ -63,11 +119,24 @@ func decodeOldNeeds(f Finding) (links FindingLinks) {
 
 // DemotedFor returns the other product if the finding says that a file has lost a key or its rank, as below feature level 14.
 func (f Finding) DemotedFor() (product string, ok bool) {
-	if f.Code != CodeOwner || !strings.HasPrefix(f.Message, "not served: ") || strings.HasPrefix(f.Message, "not served: the source file ") {
+	if f.Facts.Typed || f.Code != CodeOwner || !strings.HasPrefix(f.Message, "not served: ") || strings.HasPrefix(f.Message, "not served: the source file ") {
 		return "", false
 	}
 	_, rest, _ := strings.Cut(f.Message, " belongs to product ")
 	quoted, _ := strconv.QuotedPrefix(rest)
 	product, _ = strconv.Unquote(quoted)
 	return product, true
+}
+
+// KindOfPin returns the kind of a pin. Older servers and their exports have only its description.
+func KindOfPin(kind PinKind, description string) PinKind {
+	switch {
+	case kind != "" || description == "":
+		return kind
+	case strings.HasPrefix(description, "pinned by its tag "):
+		return PinTag
+	case strings.HasPrefix(description, "part of the release "):
+		return PinRelease
+	}
+	return PinManual
 }

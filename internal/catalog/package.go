@@ -172,6 +172,8 @@ type Package struct {
 	BuiltAt time.Time `json:"built_at,omitzero"`
 	// Platforms of the files, such as "Linux arm64". Only lists of the API have them, on request.
 	Platforms []string `json:"platforms,omitempty"`
+	// PinKind says what Pin describes. Only answers of the API have it: read it with KindOfPin.
+	PinKind PinKind `json:"pin_kind,omitempty"`
 
 	Pin      string      `json:"pin,omitempty"`      // who pinned the package, and why; since feature level 7. API responses also include the pin of its tag or release
 	Unpinned bool        `json:"unpinned,omitempty"` // a user lifted the pin of its tag or release; since feature level 8

@@ -12,6 +12,16 @@ type FormerPinTag struct {
 	Until   uint64 `json:"until"` // log index of the removal
 }
 
+// A PinKind says what pins a package.
+type PinKind string
+
+// The kinds of pins, from the strongest to the weakest.
+const (
+	PinManual  PinKind = "manual"  // lasts until the package is unpinned
+	PinTag     PinKind = "tag"     // the package's own Git tag
+	PinRelease PinKind = "release" // the package is part of a pinned release, but can still be deleted by its ID
+)
+
 // PinOf describes a package's own pin: who pinned it, or which Git tag pins it. A package without one may still be part of a
 // PinnedRelease.
 func (s Settings) PinOf(p Package) string {

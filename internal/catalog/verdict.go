@@ -34,6 +34,7 @@ type Finding struct {
 	Policy   Weighed  `json:"policy,omitempty"` // what a Policy did to the severity
 
 	Links FindingLinks `json:"links,omitzero"`
+	Facts FindingFacts `json:"facts,omitzero"`
 }
 
 // Label is the code, and what a policy did: "PDB-FASTLINK (allowed)".

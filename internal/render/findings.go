@@ -89,9 +89,11 @@ func (a *Findings) addCause(c causes.Cause) {
 	g.files++
 	g.last = path
 	if len(g.named) < maxNames {
-		found, advice := split(path, catalog.Finding{Code: c.Code, Message: c.Brief()})
-		g.advice = cmp.Or(g.advice, advice)
-		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(found), maxFound)})
+		parts := c.BriefParts(symid.BaseName(path))
+		if g.advice == "" && parts.Advice != "" {
+			g.advice = parts.Advice + "."
+		}
+		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(parts.Text), maxFound)})
 	}
 }
 
@@ -117,26 +119,6 @@ func (a *Findings) Causes() int {
 		}
 	}
 	return n
-}
-
-// split splits the message of a finding into the text about the file at path, without its name, and the
-// advice, which may be empty. Another version may have written the message with another advice. Then split
-// returns the last sentence as the advice.
-func split(path string, f catalog.Finding) (found, advice string) {
-	found = strings.TrimSpace(f.Message)
-	if path != "" {
-		found = strings.TrimPrefix(found, symid.BaseName(path)+": ")
-	}
-	if known := checks()[f.Code].Advice; known != "" {
-		if rest, ok := strings.CutSuffix(found, ". "+known+"."); ok {
-			return rest, known + "."
-		}
-	}
-	i := strings.LastIndex(found, ". ")
-	if i < 0 || !strings.HasSuffix(found, ".") || strings.HasSuffix(found, "...") {
-		return found, ""
-	}
-	return found[:i], found[i+2:]
 }
 
 // byImportance returns the groups sorted by rank, errors first, and then by the number of files.

@@ -70,9 +70,9 @@ func (p *pkg) excuseBuildSystemFiles() {
 			s.excuseBundledDependency()
 			continue
 		}
-		reason := "no action is needed, because the file belongs to the build system"
+		reason := catalog.ReasonBuildSystem
 		if s.ignored {
-			reason = "this build system file is not served"
+			reason = catalog.ReasonScratchFile
 		}
 		for i := range s.found {
 			if f := &s.found[i].Finding; f.Code == CodePrivate {
@@ -82,14 +82,4 @@ func (p *pkg) excuseBuildSystemFiles() {
 			}
 		}
 	}
-}
-
-// makeInfo lowers the severity of a finding, and replaces its advice with the reason why no action is needed. The rest of the
-// message must not change, because catalog.Finding.NeededPaths reads it below feature level 17.
-func makeInfo(f *catalog.Finding, reason string) {
-	f.Severity, f.Policy = catalog.Info, ""
-	for _, code := range append([]string{f.Code}, notServed...) { // requireID borrows the advice of those codes
-		f.Message = strings.TrimSuffix(f.Message, ". "+codeByID[code].Advice+".")
-	}
-	f.Message += "; " + reason
 }

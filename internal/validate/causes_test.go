@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/internal/validate/causes"
 )
@@ -29,7 +30,7 @@ func TestOneCause(t *testing.T) {
 		for _, damaged := range [][]byte{debug[:len(debug)/2], debug[:40], nil, make([]byte, 100), []byte("<html>not found</html>")} {
 			files := []validate.File{named(file(tt.program, read(tt.from))), named(file(tt.debug, damaged))}
 			files[1].No = 1
-			rep, err := validate.Package(t.Context(), files, validate.Options{Policy: catalog.Policy{Deny: []string{validate.CodeNoLines}}})
+			rep, err := validatePackage(t.Context(), files, validate.Options{Policy: catalog.Policy{Deny: []string{validate.CodeNoLines}}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -45,7 +46,7 @@ func TestOneCause(t *testing.T) {
 					errors = append(errors, c)
 				}
 			}
-			if len(errors) != 1 || errors[0].Path != tt.debug || len(errors[0].Consequences) == 0 || strings.Contains(errors[0].Brief(), " bytes; ") {
+			if len(errors) != 1 || errors[0].Path != tt.debug || len(errors[0].Consequences) == 0 || strings.Contains(errors[0].BriefParts(symid.BaseName(errors[0].Path)).Message(), " bytes; ") {
 				t.Errorf("%s with %d bytes: errors %+v, want one with consequences", tt.debug, len(damaged), errors)
 			}
 		}

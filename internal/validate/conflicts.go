@@ -42,16 +42,20 @@ func checkConflicts(p *pkg) error {
 			}
 			switch earlier := a.rival(digest, k.Rank); {
 			case earlier == nil:
+				first := len(s.found)
 				s.warnOtherProgram(a.first, k.Rank > a.rank)
+				s.linkToStored(first, a.first)
 			case a.lowered[earlier] && earlier.SHA256 != digest: // of a higher quality, and there by giving way
 				k.Rank = a.free(digest, k.Rank)
 				a.lowered[s] = true
 			default:
 				at := pair{earlier, s, mayShare(earlier, s, k.Key)}
 				if _, known := told[at]; !known {
+					first := len(s.found)
 					if told[at], err = p.compareAnswers(earlier, s, k.Key); err != nil {
 						return err
 					}
+					s.linkToStored(first, earlier)
 				}
 				if above := a.byRank[k.Rank+RankIndexed]; told[at] == laterFirst && (above == nil || above.SHA256 == digest) {
 					k.Rank += RankIndexed
@@ -64,6 +68,13 @@ func checkConflicts(p *pkg) error {
 		}
 	}
 	return nil
+}
+
+// linkToStored links the findings from a position on to the package of the file that they mention, if that is a stored file.
+func (s *subject) linkToStored(first int, other *subject) {
+	for i := first; i < len(s.found) && other.Package != ""; i++ {
+		s.found[i].Finding = s.found[i].LinkedTo(other.Package)
+	}
 }
 
 // byPrecedence returns the files in the order in which they claim keys. Published assemblies come before the compiler's output, and
@@ -184,7 +195,7 @@ func (p *pkg) addOtherForm(earlier, s *subject) error {
 // unchanged libraries are signed again, and a launcher gets the name and version of each new application.
 func ExcuseStoredVariant(kind catalog.FileKind, f *catalog.Finding) {
 	if isBinary(kind) && f.Code == "GEN-DUP" && f.Severity == catalog.Warning {
-		makeInfo(f, "debuggers get that file, which has the same code")
+		makeInfo(f, catalog.ReasonSameCode)
 	}
 }
 

@@ -78,7 +78,7 @@ func TestCorpusIdentities(t *testing.T) {
 			t.Fatal(err)
 		}
 		file := diskFile(t, i, filepath.Base(f.Path), filepath.Join(dir, f.Path))
-		rep, err := validate.Package(t.Context(), []validate.File{file}, validate.Options{})
+		rep, err := validatePackage(t.Context(), []validate.File{file}, validate.Options{})
 		if err != nil {
 			t.Errorf("Package(%s): %v", f.Path, err)
 			continue
@@ -143,7 +143,7 @@ func TestCorpusScenarios(t *testing.T) {
 	c := newConfusion()
 	for _, s := range m.Scenarios {
 		files, opened := scenarioFiles(t, dir, s)
-		rep, err := validate.Package(t.Context(), files, validate.Options{})
+		rep, err := validatePackage(t.Context(), files, validate.Options{})
 		if err != nil {
 			t.Errorf("%s: %v", s.ID, err)
 			continue
@@ -296,7 +296,7 @@ func TestCorpusLenient(t *testing.T) {
 		}
 		file := diskFile(t, i, filepath.Base(f.Path), filepath.Join(dir, f.Path))
 		file.Explicit = true
-		rep, err := validate.Package(t.Context(), []validate.File{file}, validate.Options{Policy: p})
+		rep, err := validatePackage(t.Context(), []validate.File{file}, validate.Options{Policy: p})
 		if err != nil {
 			t.Errorf("Package(%s): %v", f.Path, err)
 			continue

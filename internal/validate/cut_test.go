@@ -61,7 +61,7 @@ func TestZeroEnd(t *testing.T) {
 	} {
 		b := bytes.Clone(tt.in)
 		clear(b[tt.from:])
-		rep, err := validate.Package(t.Context(), []validate.File{file(tt.name, b)}, validate.Options{Policy: catalog.Policy{Deny: []string{validate.CodeNoLines}}})
+		rep, err := validatePackage(t.Context(), []validate.File{file(tt.name, b)}, validate.Options{Policy: catalog.Policy{Deny: []string{validate.CodeNoLines}}})
 		if err != nil {
 			t.Fatal(err)
 		}

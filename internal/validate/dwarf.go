@@ -42,6 +42,7 @@ func (s *subject) faultDWARF(code string, err error) {
 	case !errors.As(err, &fe):
 	case errors.Is(err, dwarf.ErrVersion6):
 		s.addWithAdvice(catalog.Warning, code, fe.Off, faultText(fe), dwarf6Advice)
+		s.found[len(s.found)-1].dwarf6 = true
 	case errors.Is(err, dwarf.ErrUnjudged):
 		s.addAs(catalog.Warning, code, fe.Off, "%s", faultText(fe))
 	case errors.Is(err, dwarf.ErrDamaged):

@@ -69,7 +69,7 @@ func (q *elfPairs) checkImage(s *subject, f *elfFacts) error {
 	case f.link != nil:
 		return q.checkLink(s, f, partners)
 	case len(s.programs) > 0 && !f.debug && len(partners) == 0 && !f.mini && !q.hasDebug(f.build):
-		s.add("ELF-NODEBUG", 0, "the binary is stripped, and its debug file is not in the package")
+		s.addNoDebugFile("ELF-NODEBUG", 0, "the binary is stripped, and its debug file is not in the package")
 		q.p.need(s, "ELF-NODEBUG", symid.BuildIDKey(f.build, symid.Debuginfo, ""))
 	}
 	return nil
@@ -139,8 +139,10 @@ func (q *elfPairs) checkLink(s *subject, f *elfFacts, partners []*subject) error
 	case len(others) > 0:
 		q.mismatched[symid.Fold(name)] = true
 		s.add("ELF-PAIR", 0, "has %s and its debug link names %q, but the package contains %s", f, name, strings.Join(others, ", "))
+		s.nameDebugFile(name)
 	case !f.dwarf:
-		s.add("ELF-DLINK-MISSING", 0, "needs %q with %s, which is not in the package", name, f)
+		s.addNoDebugFile("ELF-DLINK-MISSING", 0, "needs %q with %s, which is not in the package", name, f)
+		s.nameDebugFile(name)
 		q.p.need(s, "ELF-DLINK-MISSING", symid.BuildIDKey(f.build, symid.Debuginfo, ""))
 	}
 	return nil

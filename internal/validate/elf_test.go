@@ -480,7 +480,7 @@ func FuzzELF(f *testing.F) {
 		f.Add(parserData(f, "elf", name), parserData(f, "elf", "tiny.debug"))
 	}
 	f.Fuzz(func(t *testing.T, a, b []byte) {
-		rep, err := validate.Package(t.Context(), []validate.File{file("tiny", a), file("tiny.debug", b)}, validate.Options{})
+		rep, err := validatePackage(t.Context(), []validate.File{file("tiny", a), file("tiny.debug", b)}, validate.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

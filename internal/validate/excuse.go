@@ -2,32 +2,16 @@ package validate
 
 import (
 	"slices"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/validate/exempt"
 )
 
-// The findings about a binary that needs no debug information become informational, and end with the reason. The release check reads
-// the reason from stored findings, so these texts must not change.
-const (
-	reasonSystem = "this is normal for a system library"
-	reasonWaiver = "the product has accepted this gap"
-)
+// The findings about a binary that needs no debug information become informational, and record the reason.
 
-var missingLinesCodes = []string{
-	CodeNoLines, "GEN-FEWLINES",
-	"ELF-NOLINES", "ELF-NODEBUG", "ELF-DLINK-MISSING", "ELF-GO",
-	"PE-NOLINES", "PE-PDB-MISSING", "PE-NODEBUG-LINK", "PDB-NOLINES", "PDB-STRIPPED", "PPDB-NODOC",
-	"MO-NOLINES", "MO-DSYM-MISSING",
-	"WASM-NOLINES", "WASM-NODBG",
-}
+func reportsMissingLines(code string) bool { return HasTrait(code, MissingLines) }
 
-func reportsMissingLines(code string) bool { return slices.Contains(missingLinesCodes, code) }
-
-func reportsMissingID(code string) bool {
-	return code != "GEN-EMPTY" && slices.Contains(notServed, code)
-}
+func reportsMissingID(code string) bool { return code != "GEN-EMPTY" && HasTrait(code, Unserved) }
 
 // EffectivePolicy combines the policy of a push with the policy of the cluster. Only the push itself can require line information for
 // the system product.
@@ -47,10 +31,9 @@ func Excuse(findings []catalog.Finding, product string, waived bool) {
 		isWarning := f.Severity == catalog.Warning && f.Policy == ""
 		switch {
 		case reason == catalog.ExemptSystem && isWarning && reportsMissingLines(f.Code):
-			makeInfo(f, reasonSystem)
+			makeInfo(f, catalog.ReasonSystem)
 		case reason == catalog.ExemptWaiver && reportsGap(*f) && (isWarning || IsWaivableError(*f)):
-			f.Message = strings.Replace(f.Message, "; "+reasonNothingServed, "", 1)
-			makeInfo(f, reasonWaiver)
+			makeInfo(f, catalog.ReasonWaiver)
 		}
 	}
 }
@@ -66,8 +49,8 @@ func IsWaivableError(f catalog.Finding) bool {
 
 // IsExcused reports whether a finding is informational only because its file is a runtime library, a system library or waived.
 func IsExcused(f catalog.Finding) bool {
-	endsWith := func(reason string) bool { return strings.HasSuffix(f.Message, "; "+reason) }
-	return f.Severity == catalog.Info && slices.ContainsFunc([]string{catalog.ReasonRuntime, reasonSystem, reasonWaiver}, endsWith)
+	excuses := []catalog.Reason{catalog.ReasonRuntime, catalog.ReasonSystem, catalog.ReasonWaiver}
+	return f.Severity == catalog.Info && slices.Contains(excuses, f.Reason())
 }
 
 // LacksLines reports whether the findings about a file say that debuggers get no line information for it.

@@ -35,7 +35,7 @@ func check(t *testing.T, files ...validate.File) validate.Report {
 	for i := range files {
 		files[i].No = i
 	}
-	rep, err := validate.Package(t.Context(), files, validate.Options{})
+	rep, err := validatePackage(t.Context(), files, validate.Options{})
 	if err != nil {
 		t.Fatalf("Package: %v", err)
 	}

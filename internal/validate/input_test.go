@@ -40,7 +40,7 @@ func TestReadersAreReleased(t *testing.T) {
 			return open()
 		}
 	}
-	if _, err := validate.Package(t.Context(), all, validate.Options{Workers: 1}); err != nil {
+	if _, err := validatePackage(t.Context(), all, validate.Options{Workers: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if most > held*files/4 {

@@ -4,7 +4,6 @@ import (
 	"path"
 	"slices"
 	"strconv"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
@@ -17,12 +16,8 @@ import (
 
 // isAboutLauncher reports whether a finding about missing debug information shows that its file is the .NET launcher.
 func isAboutLauncher(f catalog.Finding) bool {
-	debugFile, _, isPDB := f.MissingPDB()
-	if !isPDB {
-		_, rest, _ := strings.Cut(f.Message, `needs "`)
-		debugFile, _, _ = strings.Cut(rest, `"`)
-	}
-	return runtimes.IsLauncherDebugFile(debugFile) || strings.HasSuffix(f.Message, catalog.ReasonLauncher)
+	lacksDebugFile := f.Variant() == catalog.VariantNoDebugFile
+	return (lacksDebugFile && runtimes.IsLauncherDebugFile(f.DebugFile())) || f.Reason() == catalog.ReasonLauncher
 }
 
 // MayBeLauncher reports whether a file is a binary that is not named like a library or a debug file.

@@ -38,10 +38,7 @@ var noLines = map[catalog.FileKind]string{
 
 // debugMissing lists the codes that say that a program lacks debug data. A file gets one of
 // them, or one about lines.
-var debugMissing = []string{
-	"ELF-NODEBUG", "ELF-DLINK-MISSING", "ELF-PAIR", "MO-DSYM-MISSING", "MO-DSYM-MISMATCH", "PE-PDB-MISSING", "PE-PDB-MISMATCH",
-	"PE-NODEBUG-LINK", "WASM-NODBG", "PDB-NOLINES", "PDB-STRIPPED", "PPDB-NODOC",
-}
+var debugMissing = codesWith(ExplainsNoLines)
 
 // replaced has, for codes about lines, the finding that they make superfluous because they
 // know the cause.
@@ -97,7 +94,7 @@ func checkLines(p *pkg) error {
 func (s *subject) missingIDCode() string {
 	for _, l := range s.found {
 		tooLongForKey := l.Code == "ELF-ID-SIZE" && len(s.Keys) == 0
-		if tooLongForKey || slices.Contains(notServed, l.Code) {
+		if tooLongForKey || HasTrait(l.Code, Unserved) {
 			return l.Code
 		}
 	}
@@ -115,31 +112,36 @@ func (s *subject) requireID() {
 	s.addWithAdvice(catalog.Warning, CodeNoLines, 0, "debuggers cannot fetch line information for a file without a usable ID", advice)
 }
 
-// addMissingLines reports that s has no line information, with advice that fits the cause.
-func (s *subject) addMissingLines(code, text string) {
-	hasDWARF6 := slices.ContainsFunc(s.found, func(l located) bool { return strings.HasSuffix(l.Message, dwarf6Advice+".") })
-	if hasDWARF6 {
+// addMissingLines reports that s has no line information, with advice that fits the cause. The finding takes the facts and links of
+// cause, which is what text describes.
+func (s *subject) addMissingLines(code, text string, cause catalog.Finding) {
+	if slices.ContainsFunc(s.found, func(l located) bool { return l.dwarf6 }) {
 		s.addWithAdvice(catalog.Warning, code, 0, "no line information in a supported DWARF version", dwarf6Advice)
 		return
 	}
 	s.add(code, 0, "%s", text)
+	f := s.last()
+	f.Links, f.Facts.Variant, f.Facts.DebugFile = cause.Links, cause.Variant(), cause.DebugFile()
 }
 
 // requireLines reports a program that has no lines under the one code for all formats. What
 // other checks found out about the missing debug data becomes part of the message.
 func (p *pkg) requireLines(s *subject, without []program) {
-	reason := " in the package"
-	if i := slices.IndexFunc(s.Refs, func(r Ref) bool { return r.Kind == RefPDB || r.Kind == RefPortablePDB || r.Kind == RefDebugLink }); i >= 0 && s.Refs[i].Name != "" {
-		reason += "; its debug file is " + quote(s.Refs[i].Name) // package causes reads the name
-	}
-	if len(without) > 0 && without[0].Runtime {
+	reason, cause := " in the package", catalog.NewFinding("", "", "")
+	ref := slices.IndexFunc(s.Refs, func(r Ref) bool { return r.Kind == RefPDB || r.Kind == RefPortablePDB || r.Kind == RefDebugLink })
+	missing := slices.IndexFunc(s.found, func(l located) bool { return slices.Contains(debugMissing, l.Code) })
+	switch {
+	case missing >= 0:
+		cause = s.found[missing].Finding
+		reason = ": " + cause.Parts(s.name).Text
+	case len(without) > 0 && without[0].Runtime:
 		reason = ", except for the toolchain's own libraries"
-	}
-	if i := slices.IndexFunc(s.found, func(l located) bool { return slices.Contains(debugMissing, l.Code) }); i >= 0 {
-		reason = ": " + s.plainText(s.found[i].Finding)
+	case ref >= 0 && s.Refs[ref].Name != "" && len(s.Refs[ref].Name) <= mostMessage:
+		cause.Facts.DebugFile = s.Refs[ref].Name
+		reason += "; its debug file is " + quote(s.Refs[ref].Name)
 	}
 	p.drop(s, append([]string{"MO-OSO"}, debugMissing...)...)
-	s.addMissingLines(CodeNoLines, "no line information"+reason)
+	s.addMissingLines(CodeNoLines, "no line information"+reason, cause)
 	p.needLines(s, CodeNoLines, without)
 }
 
@@ -159,7 +161,7 @@ func (p *pkg) warnOfLines(s *subject, without []program, x *lineIndex) {
 	}
 	p.drop(s, replaced[code])
 	if !s.hasFound(debugMissing...) {
-		s.addMissingLines(code, text)
+		s.addMissingLines(code, text, catalog.Finding{})
 		p.needLines(s, code, without)
 	}
 }
@@ -192,11 +194,6 @@ func (s *subject) hasFound(codes ...string) bool {
 
 func (s *subject) hasError(code string) bool {
 	return slices.ContainsFunc(s.found, func(l located) bool { return l.Code == code && l.Severity == catalog.Error })
-}
-
-// plainText returns the message of a finding of s without the name of the file and the advice.
-func (s *subject) plainText(f catalog.Finding) string {
-	return strings.TrimSuffix(strings.TrimPrefix(f.Message, s.name+": "), ". "+codeByID[f.Code].Advice+".")
 }
 
 // A lineIndex holds what leads to the files of a package that have line information.

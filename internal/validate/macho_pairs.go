@@ -85,7 +85,7 @@ func (image machoHalf) reportMissing(without []machoSlice) {
 		names = append(names, sl.uuid.String()+" ("+sl.arch+")")
 		oso = oso || sl.debugMap
 	}
-	image.s.addAs(catalog.Warning, "MO-DSYM-MISSING", 0, "no dSYM for %s is in the package", strings.Join(names, ", "))
+	image.s.addNoDebugFile("MO-DSYM-MISSING", 0, "no dSYM for %s is in the package", strings.Join(names, ", "))
 	if oso {
 		image.s.addAs(catalog.Info, "MO-OSO", 0, "its debug info is in the build's object files")
 	}

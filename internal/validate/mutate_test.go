@@ -94,7 +94,7 @@ func examine(ctx context.Context, m mutant) (rep validate.Report, err error) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			rep, err = validate.Package(ctx, []validate.File{named(file(m.of.path, m.data))}, validate.Options{Workers: 1})
+			rep, err = validatePackage(ctx, []validate.File{named(file(m.of.path, m.data))}, validate.Options{Workers: 1})
 		}()
 		select {
 		case <-done:

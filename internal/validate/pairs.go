@@ -145,10 +145,12 @@ func (q *pePairs) findUnpaired(image *subject, facts *peFacts) {
 		switch {
 		case len(others) > 0:
 			image.add("PE-PDB-MISMATCH", cv.Off, "was linked with %s, but the package contains %s from a different build", wantedPDB(cv), strings.Join(slices.Compact(others), ", "))
+			image.nameDebugFile(cv.Name())
 		case !unreadable && nativeImage(cv):
 			image.addAs(catalog.Info, "PE-PDB-MISSING", cv.Off, "references %s, a native image PDB that is generated only on request", wantedPDB(cv))
 		case !unreadable:
-			image.add("PE-PDB-MISSING", cv.Off, "needs %s, which is not in the package", wantedPDB(cv))
+			image.addNoDebugFile("PE-PDB-MISSING", cv.Off, "needs %s, which is not in the package", wantedPDB(cv))
+			image.nameDebugFile(cv.Name())
 			image.linkLast(catalog.FindingLinks{PDBName: cv.Name(), PDBID: cv.DebugID().String()})
 			if len(facts.records) == 1 { // else one that is stored would do for all
 				q.p.need(image, "PE-PDB-MISSING", symid.PDBKey(cv.Name(), cv.DebugID()))

@@ -30,7 +30,7 @@ func (s *subject) checkPETruncated(f *pe.File) {
 		}
 	}
 	if what != "" {
-		s.add("PE-TRUNC", s.size, "%s; %s", s.cutOff(whole, least), what)
+		s.addTruncated(catalog.Error, "PE-TRUNC", s.size, s.sizeOutOf(whole, least), what)
 		return
 	}
 	if sec := emptyEnd(f); sec != nil {

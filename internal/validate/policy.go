@@ -24,7 +24,7 @@ func Checks() []catalog.Check {
 	for i, c := range Codes {
 		prefix, _, _ := strings.Cut(c.ID, "-")
 		all[i] = catalog.Check{
-			Code: c.ID, Severity: c.Severity, Format: familyNames[prefix], Summary: c.Summary, Advice: c.Advice, Fixed: whyFixed[c.ID],
+			Code: c.ID, Severity: c.Severity, Format: familyNames[prefix], Summary: c.Summary, Advice: c.Advice, Fixed: whyFixed(c.ID),
 		}
 	}
 	return all
@@ -58,7 +58,7 @@ func CheckPolicy(p catalog.Policy) error {
 		}
 	}
 	for _, code := range p.Allow {
-		if why := whyFixed[code]; why != "" {
+		if why := whyFixed(code); why != "" {
 			errs = append(errs, fmt.Errorf("%s cannot be allowed: %s", code, why))
 		}
 	}
@@ -78,7 +78,7 @@ func (s *subject) weigh(p catalog.Policy) {
 	}
 	for i := range s.found {
 		f := &s.found[i].Finding
-		if f.Severity != catalog.Error || whyFixed[f.Code] == "" && (len(s.Keys) > 0 || s.keyless()) {
+		if f.Severity != catalog.Error || !HasTrait(f.Code, fixed) && (len(s.Keys) > 0 || s.keyless()) {
 			p.Weigh(f)
 		}
 	}

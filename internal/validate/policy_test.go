@@ -28,7 +28,7 @@ func judgeUnder(t *testing.T, p catalog.Policy, files ...validate.File) validate
 	for i := range files {
 		files[i].No = i
 	}
-	rep, err := validate.Package(t.Context(), files, validate.Options{Policy: p})
+	rep, err := validatePackage(t.Context(), files, validate.Options{Policy: p})
 	if err != nil {
 		t.Fatalf("Package: %v", err)
 	}
@@ -114,7 +114,7 @@ func FuzzLenient(f *testing.F) {
 	f.Fuzz(func(t *testing.T, path string, b []byte) {
 		in := file(path, b)
 		in.Explicit = true
-		rep, err := validate.Package(t.Context(), []validate.File{in}, validate.Options{Policy: p})
+		rep, err := validatePackage(t.Context(), []validate.File{in}, validate.Options{Policy: p})
 		if err != nil {
 			t.Fatalf("Package: %v", err)
 		}

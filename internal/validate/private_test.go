@@ -43,7 +43,7 @@ func TestRequireStripped(t *testing.T) {
 		f := validate.File{Path: tt.path, Size: int64(len(tt.content)), Explicit: true,
 			Open: func() (validate.ReaderAtCloser, error) { return privateBytes{bytes.NewReader(tt.content)}, nil }}
 		for _, p := range []catalog.Policy{{}, policy} {
-			r, err := validate.Package(t.Context(), []validate.File{f}, validate.Options{Policy: p})
+			r, err := validatePackage(t.Context(), []validate.File{f}, validate.Options{Policy: p})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -44,6 +44,7 @@ type remembered struct {
 type rememberedFinding struct {
 	Finding catalog.Finding
 	Off     int64
+	DWARF6  bool
 }
 
 // Variant returns everything besides the content on which the checks of a single file depend: the build of this program, the
@@ -124,7 +125,7 @@ func (s *subject) freeze() *remembered {
 	}
 	r := &remembered{SHA256: s.SHA256, Variant: Variant(s.File), Identity: s.Identity, Quality: s.qualities(), Facts: facts, Programs: s.programs, Coverage: s.coverage}
 	for _, l := range s.found {
-		r.Found = append(r.Found, rememberedFinding{l.Finding, l.off})
+		r.Found = append(r.Found, rememberedFinding{l.Finding, l.off, l.dwarf6})
 	}
 	return r
 }
@@ -137,7 +138,7 @@ func (r *remembered) thaw(f File) *subject {
 		s.gives(q)
 	}
 	for _, l := range r.Found {
-		s.found = append(s.found, located{l.Finding, l.Off})
+		s.found = append(s.found, located{l.Finding, l.Off, l.DWARF6})
 	}
 	s.facts, s.programs, s.coverage = r.Facts.thaw(), r.Programs, r.Coverage
 	return s

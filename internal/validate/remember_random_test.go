@@ -84,9 +84,9 @@ func TestColdAndWarm(t *testing.T) {
 				opt.Policy.Deny = append(opt.Policy.Deny, code)
 			}
 		}
-		want, coldErr := validate.Package(t.Context(), files, opt)
+		want, coldErr := validatePackage(t.Context(), files, opt)
 		opt.Memory = m
-		if got, err := validate.Package(t.Context(), files, opt); err != nil || coldErr != nil || !reflect.DeepEqual(got, want) {
+		if got, err := validatePackage(t.Context(), files, opt); err != nil || coldErr != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("seed %d: warm report = %+v, %v, want %+v, %v", seed, got, err, want, coldErr)
 		}
 		for _, file := range want.Files {
@@ -109,7 +109,7 @@ func TestMovedFilesStayClosed(t *testing.T) {
 	for _, files := range relatedFiles(t) {
 		opt := validate.Options{Memory: &notebook{entries: map[string][]byte{}}}
 		for range 2 {
-			if _, err := validate.Package(t.Context(), files, opt); err != nil {
+			if _, err := validatePackage(t.Context(), files, opt); err != nil {
 				t.Error(err)
 			}
 			for i := range files {

@@ -96,7 +96,7 @@ func sameReport(t *testing.T, files []validate.File) int {
 	}
 	for round, unread := range []int{0, len(files)} {
 		proved = 0
-		rep, err := validate.Package(t.Context(), files, validate.Options{Memory: m})
+		rep, err := validatePackage(t.Context(), files, validate.Options{Memory: m})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func sameReport(t *testing.T, files []validate.File) int {
 	}
 	for key := range m.entries { // a part of the package is known
 		m.entries[key] = nil
-		rep, err := validate.Package(t.Context(), files, validate.Options{Memory: m})
+		rep, err := validatePackage(t.Context(), files, validate.Options{Memory: m})
 		if err != nil || !reflect.DeepEqual(rep, want) {
 			t.Errorf("without %s: report = %+v, %v, want %+v", key, rep, err, want)
 		}
@@ -138,7 +138,7 @@ func TestProofOfCopies(t *testing.T) {
 		}
 		files := []validate.File{f, f, f}
 		files[1].Path, files[2].Path = "x/a.pdb", "y/a.pdb"
-		if _, err := validate.Package(t.Context(), files, validate.Options{Memory: m}); !errors.Is(err, want) || err == nil && proofs.Load() != 1 {
+		if _, err := validatePackage(t.Context(), files, validate.Options{Memory: m}); !errors.Is(err, want) || err == nil && proofs.Load() != 1 {
 			t.Errorf("Package = %v after %d proofs, want %v after one", err, proofs.Load(), want)
 		}
 	}
@@ -151,7 +151,7 @@ func TestRememberedPassedOver(t *testing.T) {
 	m := &notebook{entries: map[string][]byte{}}
 	remembering := func(f validate.File) validate.Report {
 		t.Helper()
-		rep, err := validate.Package(t.Context(), []validate.File{f}, validate.Options{Memory: m})
+		rep, err := validatePackage(t.Context(), []validate.File{f}, validate.Options{Memory: m})
 		if err != nil {
 			t.Fatal(err)
 		}

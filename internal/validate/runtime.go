@@ -2,7 +2,6 @@ package validate
 
 import (
 	"slices"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/validate/runtimes"
@@ -19,10 +18,6 @@ func (s *subject) runtimeKind() runtimes.Kind {
 	return runtimes.KindOf(runtimes.File{Path: s.Path, IsAssembly: isAssembly, NotMicrosoftAssembly: !isAssembly || s.assembly().OtherPublisher})
 }
 
-// reasonMisleadingName is part of the findings about a file such as System.Shop.dll. The catalog has no other record of its publisher, so
-// the text must not change.
-const reasonMisleadingName = "despite its name, the file is not a runtime library"
-
 // noteMisleadingName explains why a file with the name of a runtime library is not excused.
 func (s *subject) noteMisleadingName() {
 	byName := runtimes.KindOf(runtimes.File{Path: s.Path, IsAssembly: s.isAssembly()})
@@ -31,7 +26,8 @@ func (s *subject) noteMisleadingName() {
 	}
 	for i := range s.found {
 		if f := &s.found[i].Finding; reportsMissingLines(f.Code) {
-			f.Message = withReason(*f, reasonMisleadingName)
+			f.Facts.NotRuntime = true
+			f.AddClause("despite its name, the file is not a runtime library")
 		}
 	}
 }
@@ -42,9 +38,9 @@ func RuntimeKind(file string, isAssembly bool, findings []catalog.Finding) runti
 	for _, f := range findings {
 		switch {
 		case !reportsMissingLines(f.Code):
-		case strings.Contains(f.Message, "; "+reasonMisleadingName):
+		case f.SaysNotRuntime():
 			return runtimes.None
-		case kind == runtimes.None && (isAboutLauncher(f) || strings.HasSuffix(f.Message, "; "+catalog.ReasonRuntime)):
+		case kind == runtimes.None && (isAboutLauncher(f) || f.Reason() == catalog.ReasonRuntime):
 			return runtimes.Launcher
 		}
 	}
@@ -72,7 +68,7 @@ func (p *pkg) excusesRuntimes() bool {
 }
 
 // excuseMissingLines reports the programs of s that have no line information as informational, unless the policy denies the specific code.
-func (p *pkg) excuseMissingLines(s *subject, without []program, x *lineIndex, reason string) {
+func (p *pkg) excuseMissingLines(s *subject, without []program, x *lineIndex, reason catalog.Reason) {
 	if len(without) > 0 && !s.hasFound(debugMissing...) {
 		p.warnOfLines(s, without, x)
 	}

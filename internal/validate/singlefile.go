@@ -53,7 +53,7 @@ func (s *subject) excuseBundledDependency() {
 	s.ignored = s.ignored || s.hasFound(CodePrivate)
 	reason := catalog.ReasonBundled
 	if s.ignored {
-		reason = "this bundled file is not served"
+		reason = catalog.ReasonBundledUnused
 	}
 	for i := range s.found {
 		switch f := &s.found[i].Finding; {

@@ -115,7 +115,7 @@ func TestMissingSources(t *testing.T) {
 	if len(rep.Findings) > 0 || slices.Contains(rep.Files[0].Quality, catalog.QualitySources) {
 		t.Errorf("without sources: %+v, quality %v", rep.Findings, rep.Files[0].Quality)
 	}
-	if rep, err := validate.Package(t.Context(), []validate.File{lib}, validate.Options{Sources: true}); err != nil || len(rep.Findings) != 1 {
+	if rep, err := validatePackage(t.Context(), []validate.File{lib}, validate.Options{Sources: true}); err != nil || len(rep.Findings) != 1 {
 		t.Errorf("without sources that are wanted: %+v, %v, want one finding", rep.Findings, err)
 	}
 	rep = check(t, lib, source("/else/where.c", "x"))
@@ -133,7 +133,7 @@ func TestMissingSources(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rep, err = validate.Package(t.Context(), []validate.File{lib, source("/else/where.c", "x")}, validate.Options{Policy: deny})
+	rep, err = validatePackage(t.Context(), []validate.File{lib, source("/else/where.c", "x")}, validate.Options{Policy: deny})
 	if err != nil || rep.Verdict != catalog.Failed || rep.Findings[0].Severity != catalog.Error {
 		t.Errorf("denied: verdict %s, %+v, %v", rep.Verdict, rep.Findings, err)
 	}
@@ -149,7 +149,7 @@ func TestSourcesThatNobodyHas(t *testing.T) {
 	} {
 		unit := append([]byte{byte(len(name) + 9), 0, 0, 0, 4, 0, 0, 0, 0, 0, 8, 1}, name+"\x00"...)
 		b := buildELF(3, elfText, elfSection{".debug_abbrev", 1, 0, []byte{1, 0x11, 0, 3, 8, 0, 0, 0}}, elfSection{".debug_info", 1, 0, unit})
-		rep, err := validate.Package(t.Context(), []validate.File{file("app", b)}, validate.Options{Sources: true})
+		rep, err := validatePackage(t.Context(), []validate.File{file("app", b)}, validate.Options{Sources: true})
 		if err != nil || (len(rep.Findings) > 0) != missed {
 			t.Errorf("%s: findings %+v, %v, want it missed: %t", name, rep.Findings, err, missed)
 		}

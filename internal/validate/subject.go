@@ -45,6 +45,8 @@ const mostMessage = 4 << 10
 type located struct {
 	catalog.Finding
 	off int64
+
+	dwarf6 bool // the finding says that the DWARF version is too new
 }
 
 // add reports a hit of code at offset off (0 where no offset applies) with the
@@ -66,21 +68,34 @@ func (s *subject) addAs(sev catalog.Severity, code string, off int64, format str
 
 // addWithAdvice is addAs for a cause that the usual advice for the code would not fix.
 func (s *subject) addWithAdvice(sev catalog.Severity, code string, off int64, text, advice string) {
-	msg := s.name + ": " + text
-	if advice != "" {
-		msg += ". " + advice + "."
-	}
+	msg := catalog.MessageParts{Name: s.name, Text: text, Advice: advice}.Message()
 	if len(msg) > mostMessage {
 		msg = strings.ToValidUTF8(msg[:mostMessage], "") + "..."
 	}
-	s.found = append(s.found, located{catalog.Finding{Code: code, Severity: sev, Message: msg}, off})
+	s.found = append(s.found, located{Finding: catalog.NewFinding(code, sev, msg), off: off})
 }
 
 // linkLast sets the links of the finding that was just added. Names and IDs come from the file, so it omits absurdly long ones.
 func (s *subject) linkLast(links catalog.FindingLinks) {
 	if len(links.Needs)+len(links.PDBName) <= mostMessage {
-		s.found[len(s.found)-1].Links = links
+		s.last().Links = links
 	}
+}
+
+// last returns the finding that was just added.
+func (s *subject) last() *catalog.Finding { return &s.found[len(s.found)-1].Finding }
+
+// nameDebugFile records which debug file the finding that was just added is about.
+func (s *subject) nameDebugFile(name string) {
+	if len(name) <= mostMessage {
+		s.last().Facts.DebugFile = name
+	}
+}
+
+// addNoDebugFile reports that the debug file of s is not in the package.
+func (s *subject) addNoDebugFile(code string, off int64, format string, args ...any) {
+	s.add(code, off, format, args...)
+	s.last().Facts.Variant = catalog.VariantNoDebugFile
 }
 
 // damaged reports the error of a parser. What is not a *symfile.FormatError came
@@ -92,22 +107,28 @@ func (s *subject) damaged(code string, err error) {
 // damagedAs is damaged with another severity than the table's.
 func (s *subject) damagedAs(sev catalog.Severity, code string, err error) {
 	var fe *symfile.FormatError
-	if errors.As(err, &fe) {
-		text := faultText(fe)
-		if fe.Whole > 0 {
-			text = s.cutOff(fe.Whole, fe.Least) + "; " + text
-		}
-		s.addAs(sev, code, fe.Off, "%s", text)
+	switch {
+	case !errors.As(err, &fe):
+	case fe.Whole > 0:
+		s.addTruncated(sev, code, fe.Off, s.sizeOutOf(fe.Whole, fe.Least), faultText(fe))
+	default:
+		s.addAs(sev, code, fe.Off, "%s", faultText(fe))
 	}
 }
 
-// cutOff says how much of a file of whole bytes is there.
-func (s *subject) cutOff(whole int64, atLeast bool) string {
+// addTruncated reports a truncated file. size is from sizeOutOf, and detail says where the parser reached the end.
+func (s *subject) addTruncated(sev catalog.Severity, code string, off int64, size, detail string) {
+	s.addAs(sev, code, off, "the file is cut off: %s; %s", size, detail)
+	s.last().Facts.Brief = "the file is truncated: " + size
+}
+
+// sizeOutOf says how much of a file of whole bytes is there.
+func (s *subject) sizeOutOf(whole int64, atLeast bool) string {
 	least := ""
 	if atLeast {
 		least = "at least "
 	}
-	return fmt.Sprintf("the file is cut off: %s of %s%s bytes", grouped(s.size), least, grouped(whole))
+	return fmt.Sprintf("%s of %s%s bytes", grouped(s.size), least, grouped(whole))
 }
 
 // grouped writes a number with commas, as people read long ones.

@@ -42,7 +42,7 @@ func TestUnserved(t *testing.T) {
 		for i := range tt.files {
 			tt.files[i].No = i
 		}
-		rep, err := validate.Package(t.Context(), tt.files, validate.Options{Policy: tt.policy})
+		rep, err := validatePackage(t.Context(), tt.files, validate.Options{Policy: tt.policy})
 		if err != nil {
 			t.Fatal(err)
 		}

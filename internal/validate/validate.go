@@ -42,6 +42,8 @@ type File struct {
 	BuildSystem bool
 	// SameRelease marks a Stored file that is only in packages with the product, version and commit of the other files.
 	SameRelease bool
+	// Package is the package of a Stored file. Findings about that file link to it.
+	Package catalog.PackageID
 
 	// Prove, if it is set, replaces Open for the checks of the file alone. A remembered file needs no proof.
 	Prove func() (Proof, error)
@@ -229,7 +231,8 @@ func (p *pkg) need(s *subject, code string, k symid.Key) {
 // add reports a hit of code about the package as a whole, as subject.add does.
 func (p *pkg) add(code, format string, args ...any) {
 	c := codeByID[code]
-	p.found = append(p.found, catalog.Finding{Code: c.ID, Severity: c.Severity, Message: fmt.Sprintf(format, args...) + ". " + c.Advice + "."})
+	parts := catalog.MessageParts{Text: fmt.Sprintf(format, args...), Advice: c.Advice}
+	p.found = append(p.found, catalog.NewFinding(c.ID, c.Severity, parts.Message()))
 }
 
 // factsOf calls f for every file whose check left facts of type T.

@@ -69,7 +69,7 @@ func TestInfrastructureErrors(t *testing.T) {
 		"panic":           {func() (validate.ReaderAtCloser, error) { return panics{}, nil }, "panic: out of cheese"},
 	} {
 		broken.Open = tt.open
-		_, err := validate.Package(t.Context(), []validate.File{broken}, validate.Options{})
+		_, err := validatePackage(t.Context(), []validate.File{broken}, validate.Options{})
 		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), `"a.pdb"`) {
 			t.Errorf("%s: error = %v, want one that names a.pdb and %q", name, err, tt.want)
 		}
@@ -79,7 +79,7 @@ func TestInfrastructureErrors(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := validate.Package(ctx, []validate.File{file("a.pdb", pdb)}, validate.Options{}); !errors.Is(err, context.Canceled) {
+	if _, err := validatePackage(ctx, []validate.File{file("a.pdb", pdb)}, validate.Options{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: error = %v, want context.Canceled", err)
 	}
 }
@@ -94,7 +94,7 @@ func TestCancelWhileReading(t *testing.T) {
 		r, err := open()
 		return hooked{r, func() { reads++; cancel() }}, err
 	}
-	_, err := validate.Package(ctx, []validate.File{f}, validate.Options{})
+	_, err := validatePackage(ctx, []validate.File{f}, validate.Options{})
 	if !errors.Is(err, context.Canceled) || reads != 1 {
 		t.Errorf("error = %v after %d reads, want context.Canceled after 1", err, reads)
 	}
@@ -138,7 +138,7 @@ func TestDeterministic(t *testing.T) {
 	}
 	var first string
 	for _, workers := range []int{1, 2, 8} {
-		rep, err := validate.Package(t.Context(), files, validate.Options{Workers: workers})
+		rep, err := validatePackage(t.Context(), files, validate.Options{Workers: workers})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -194,7 +194,7 @@ func FuzzPackage(f *testing.F) {
 		for _, explicit := range []bool{false, true} {
 			in := file(path, b)
 			in.Explicit = explicit
-			rep, err := validate.Package(t.Context(), []validate.File{in}, validate.Options{})
+			rep, err := validatePackage(t.Context(), []validate.File{in}, validate.Options{})
 			if err != nil {
 				t.Fatalf("Package: %v", err)
 			}

@@ -82,7 +82,7 @@ func checkWasm(s *subject) {
 		s.gives(catalog.QualityPublic)
 	}
 	if !m.DebugInfo && !m.Names && !m.External {
-		s.add("WASM-NODBG", 0, "found no .debug_info, name or external_debug_info section")
+		s.addNoDebugFile("WASM-NODBG", 0, "found no .debug_info, name or external_debug_info section")
 	}
 }
 

@@ -66,10 +66,6 @@ func checkSourceHash(r io.Reader, k symid.Key) error {
 	return nil
 }
 
-// cutOff has the codes of findings that a file gets if its end is missing. Other findings do not matter, because nobody can correct
-// the file of another vendor.
-var cutOff = []string{"PE-TRUNC", "PDB-TRUNC", "PDB-DIR", "PPDB-TRUNC", "ELF-TRUNC", "MO-TRUNC", "MO-FAT", "WASM-HDR", "DBG-HDR", "R2RMAP-RECORD"}
-
 // rateWhole validates a file and returns its rating. It rejects a truncated file.
 func rateWhole(ctx context.Context, file *os.File, size int64, k symid.Key) (upstream.Rating, error) {
 	switch catalog.SymbolKindOf(k) {
@@ -93,8 +89,8 @@ func rateWhole(ctx context.Context, file *os.File, size int64, k symid.Key) (ups
 		return upstream.Rating{}, err
 	}
 	for _, f := range report.Files[0].Findings {
-		if f.Severity == catalog.Error && slices.Contains(cutOff, f.Code) {
-			found, _, _ := strings.Cut(f.Message, ". ") // the advice is for the author of the file
+		if f.Severity == catalog.Error && validate.HasTrait(f.Code, validate.Truncation) { // nobody can correct other faults in a vendor's file
+			found := f.Parts("").Text // the advice is for the author of the file
 			return upstream.Rating{}, refuse("the response is incomplete: %s: %s", f.Code, found)
 		}
 	}

@@ -30,6 +30,8 @@ type File struct {
 
 	BuildSystem bool `json:"build_system,omitempty"` // as in validate.File
 	SameRelease bool `json:"same_release,omitempty"` // as in validate.File
+
+	Package catalog.PackageID `json:"package,omitempty"` // as in validate.File
 }
 
 // A Validation is the job to check the files of one package.
@@ -93,7 +95,7 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 	for !line.End {
 		f := line.File
 		file := validate.File{
-			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored, BuildSystem: f.BuildSystem,
+			No: f.No, Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256, Explicit: true, Stored: f.Stored, Package: f.Package, BuildSystem: f.BuildSystem,
 			Open: func() (validate.ReaderAtCloser, error) { return f.open() }, Prove: f.prove, CRC32: f.crc32, SameRelease: f.SameRelease,
 		}
 		if len(f.Known) > 0 {

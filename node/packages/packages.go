@@ -79,13 +79,18 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 
 // prepareRows converts rows of the catalog to what the API shows, in place.
 func (s *Service) prepareRows(packages []catalog.Package) (err error) {
-	pins := s.fsm.Pins(s.fsm.Settings())
+	settings := s.fsm.Settings()
+	pins := s.fsm.Pins(settings)
 	for i := range packages {
 		p := &packages[i]
 		p.IdempotencyKey = "" // only the agent that opened the package may know the key
 		p.Reason, p.BuiltAt = explain.PackageReason(s.fsm, *p), p.TransactionTime()
+		kind := pinKindOf(*p, settings)
 		if p.Pin, err = pins.Of(*p); err != nil {
 			return err
+		}
+		if p.Pin != "" {
+			p.PinKind = kind
 		}
 	}
 	return nil

@@ -64,3 +64,14 @@ func (s *Service) changeIfSupported(ctx context.Context, cmd raftfsm.Command) er
 	}
 	return s.change(ctx, cmd)
 }
+
+// pinKindOf returns what pins a catalog row, if anything does.
+func pinKindOf(p catalog.Package, settings catalog.Settings) catalog.PinKind {
+	switch {
+	case p.Pin != "":
+		return catalog.PinManual
+	case settings.PinOf(p) != "":
+		return catalog.PinTag
+	}
+	return catalog.PinRelease
+}

@@ -77,7 +77,7 @@ type foundPart struct {
 
 // foundElsewhere returns the finding for a file whose missing parts are all in other packages.
 func foundElsewhere(code, name string, parts []foundPart) catalog.Finding {
-	f := catalog.Finding{Code: code, Severity: catalog.Info}
+	f := catalog.NewFinding(code, catalog.Info, "")
 	var where, redacted []string
 	for _, part := range parts {
 		f.Links.Needs.Add(part.path)
@@ -126,9 +126,9 @@ func (v *Validator) warnOfReaders(readers []catalog.Limit, need validate.Need, c
 			continue
 		}
 		other, err := v.fsm.Package(c.Package)
-		f := catalog.Finding{Code: codeReaders, Severity: catalog.Warning, Links: catalog.LinkTo(c.Package), Message: fmt.Sprintf(
+		f := catalog.NewFinding(codeReaders, catalog.Warning, fmt.Sprintf(
 			"some users of this product will not see line numbers: their scoped tokens cannot read product %q (package %s), which contains the debug file %s",
-			other.Product, other.ID, need.Key.Paths()[0])}
+			other.Product, other.ID, need.Key.Paths()[0])).LinkedTo(c.Package)
 		policy.Weigh(&f)
 		r.Findings = append(r.Findings, f)
 		return err

@@ -14,7 +14,7 @@ func (v *Validator) nameOrigins(p catalog.Package, files []child.File, reports [
 	var positions []int
 	for i, r := range reports[:min(len(reports), len(files))] {
 		if r.Kind != catalog.KindSource {
-			checked = append(checked, causes.Checked{Path: files[i].Path, Kind: r.Kind, IDs: r.IDs, Findings: r.Findings})
+			checked = append(checked, causes.Checked{Path: files[i].Path, SHA256: files[i].SHA256, Kind: r.Kind, IDs: r.IDs, Findings: r.Findings})
 			positions = append(positions, i)
 		}
 	}
@@ -55,15 +55,6 @@ func (v *Validator) releaseOf(p catalog.Package, id catalog.PackageID) string {
 
 // storedPath returns the name under which findings mention a file of another package.
 func storedPath(c catalog.Candidate) string { return "package " + string(c.Package) + "/" + c.Name }
-
-// linkStoredFiles links a finding to the packages of the stored files that it mentions. The validator knows them only by storedPath.
-func linkStoredFiles(f *catalog.Finding, served []catalog.Candidate) {
-	for _, c := range served {
-		if strings.Contains(f.Message, string(c.Package)) {
-			f.Links.Packages.Add(string(c.Package))
-		}
-	}
-}
 
 // releaseNamer adds product and version to each storedPath in a message.
 func (v *Validator) releaseNamer(p catalog.Package, served []catalog.Candidate) *strings.Replacer {

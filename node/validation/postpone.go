@@ -66,8 +66,9 @@ func (v *Validator) resolveNeeds(p catalog.Package, job child.Validation, report
 		return nil
 	}
 	if previous.expired() {
-		finding.Message += fmt.Sprintf("; the earlier package %s may contain the missing file, but its validation has stalled: "+
-			"once that package is good, run `symkeep package retry %s`", earlier, p.ID)
+		*finding = finding.LinkedTo(earlier)
+		finding.AddClause(fmt.Sprintf("the earlier package %s may contain the missing file, but its validation has stalled: "+
+			"once that package is good, run `symkeep package retry %s`", earlier, p.ID))
 		return nil
 	}
 	return &postponement{earlier: earlier, missing: file, advanced: time.Now()}

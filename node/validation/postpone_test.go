@@ -31,7 +31,9 @@ type farm struct {
 
 func runFarm(t *testing.T, test func(*testing.T, *farm)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(t, &farm{Cluster: clustertest.NewAt(t, raftfsm.FeatureReaders), t: t})
+		f := &farm{Cluster: clustertest.NewAt(t, raftfsm.MaxFeature), t: t}
+		test(t, f)
+		f.checkFacts()
 	})
 }
 

@@ -14,8 +14,8 @@ const recordBytes = raftfsm.MaxCommandBytes / 2
 // recordReports records the findings and keys of all files, in several commands. They become visible to debuggers with the
 // verdict.
 func (v *Validator) recordReports(ctx context.Context, id catalog.PackageID, token uint64, reports []catalog.FileReport) error {
-	if v.fsm.FeatureLevel() < raftfsm.FeaturePins { // older members would stop at the field
-		removeLinks(reports)
+	for _, r := range reports {
+		v.fitToLevel(r.Findings)
 	}
 	for _, lists := range findingLists(reports) {
 		if _, err := v.cluster.Propose(ctx, raftfsm.AddFindingLists{Package: id, Token: token, Lists: lists}); err != nil {
@@ -51,11 +51,11 @@ func (v *Validator) recordReports(ctx context.Context, id catalog.PackageID, tok
 	return nil
 }
 
-func removeLinks(reports []catalog.FileReport) {
-	for _, r := range reports {
-		for i := range r.Findings {
-			r.Findings[i].Links = catalog.FindingLinks{}
-		}
+// fitToLevel removes the fields of findings that the catalog does not store yet.
+func (v *Validator) fitToLevel(findings []catalog.Finding) {
+	level := v.fsm.FeatureLevel()
+	for i, f := range findings {
+		findings[i] = f.StoredAt(level)
 	}
 }
 

@@ -73,7 +73,6 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 	for k, i := range altered {
 		for j := range joint.Files[first+k].Findings {
 			f := &joint.Files[first+k].Findings[j]
-			linkStoredFiles(f, served)
 			f.Message = namer.Replace(f.Message)
 			if v.replacesPullRequest(p, report.Files[i], files[i].SHA256, *f) {
 				f.Severity, f.Message = catalog.Info, replacedMessage(*f)
@@ -147,7 +146,7 @@ func (v *Validator) servedFile(c catalog.Candidate) (child.File, error) {
 	if err == nil && !b.HasCopy() {
 		err = errLost
 	}
-	return child.File{Path: storedPath(c), Size: b.RawSize, SHA256: c.Digest, Stored: true}, err
+	return child.File{Path: storedPath(c), Size: b.RawSize, SHA256: c.Digest, Stored: true, Package: c.Package}, err
 }
 
 // keyRanks has the blob for each rank of each key.
@@ -210,7 +209,7 @@ func lowerRanks(r *catalog.FileReport, digest catalog.Digest, taken keyRanks, jo
 	}
 	for _, f := range joint.Findings {
 		known := func(have catalog.Finding) bool { return have.Message == f.Message }
-		explainsRank := slices.Contains([]string{"GEN-DUP", "PE-TS0", "GEN-SAME-ID", validate.CodePublished}, f.Code)
+		explainsRank := validate.HasTrait(f.Code, validate.ExplainsRank)
 		if lowered && explainsRank && !slices.ContainsFunc(r.Findings, known) {
 			validate.ExcuseStoredVariant(r.Kind, &f)
 			r.Findings = append(r.Findings, f)

@@ -141,7 +141,7 @@ func (o *options) addProvider(ctx context.Context, r *release, id catalog.Packag
 		p = &r.providers[len(r.providers)-1]
 	}
 	if pin && p.Pin == "" {
-		p.Pin = "kept because " + reason
+		p.Pin, p.PinKind = "kept because "+reason, catalog.PinManual
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/sys/lazyre"
 	"symkeep/ops"
 )
 
@@ -150,27 +149,24 @@ func (l *ledger) listFiles(ctx context.Context, id catalog.PackageID) (files []c
 	}
 }
 
-// rival finds the other package in the message of GEN-CONFLICT. The catalog stores that text, so it never changes.
-var rival = lazyre.New(`package (\w{26}), which is good`)
-
 // addConflicts records the files of a failed package that would fail again, because another package still has other bytes
 // under their keys. Otherwise each run would make one more failed package, and send its notifications.
 func (l *ledger) addConflicts(ctx context.Context, files []catalog.File) error {
-	states := map[string]catalog.State{}
+	states := map[catalog.PackageID]catalog.State{}
 	for _, f := range files {
 		for _, found := range f.Findings {
-			id := rival().FindStringSubmatch(found.Message)
-			if id == nil || found.Severity != catalog.Error {
+			rivals := found.OtherPackages()
+			if found.Code != catalog.CodeConflict || found.Severity != catalog.Error || len(rivals) == 0 {
 				continue
 			}
-			if states[id[1]] == "" {
-				st, err := l.status(ctx, catalog.PackageID(id[1]), 0)
+			if states[rivals[0]] == "" {
+				st, err := l.status(ctx, rivals[0], 0)
 				if err != nil {
 					return err
 				}
-				states[id[1]] = st.State
+				states[rivals[0]] = st.State
 			}
-			if states[id[1]] == catalog.StateGood {
+			if states[rivals[0]] == catalog.StateGood {
 				l.conflicts[hashPath(f.Path)] = conflict{contentOf(f), found.Code + ": " + found.Message}
 			}
 		}

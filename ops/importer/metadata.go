@@ -4,17 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/exported"
-)
-
-// The prefixes of Package.Pin for a package that nobody has pinned manually. See catalog.Settings.PinOf and view.Pins.Of.
-const (
-	tagPin     = "pinned by its tag "
-	releasePin = "part of the release "
 )
 
 // withJob returns a context whose pushes are attributed to the job that built an exported package, and not to the job that runs the
@@ -47,7 +40,7 @@ func (im *importer) restoreMetadata(ctx context.Context, b *batch, c exported.Co
 		if c.Job.Name != "" && exported.JobOf(status.Package).Name == "" {
 			im.out.note(b, "", "its job name was not restored, because it was imported by an older version or the cluster's feature level is too low")
 		}
-		if err := im.restorePin(ctx, b, status.Package, c.Pin); err != nil {
+		if err := im.restorePin(ctx, b, status.Package, c); err != nil {
 			return err
 		}
 	}
@@ -56,29 +49,28 @@ func (im *importer) restoreMetadata(ctx context.Context, b *batch, c exported.Co
 
 // restorePin pins a package, unless it is already protected as well as the original was. A pin by a tag or a release becomes a manual
 // pin if this cluster does not pin that tag or release.
-func (im *importer) restorePin(ctx context.Context, b *batch, p catalog.Package, original string) error {
-	if original == "" || protectsAsWell(p.Pin, original) {
+func (im *importer) restorePin(ctx context.Context, b *batch, p catalog.Package, original exported.Contents) error {
+	if original.Pin == "" || protectsAsWell(p, original) {
 		return nil
 	}
 	if !p.State.Decided() {
 		im.out.note(b, "", fmt.Sprintf("its pin was not restored, because package %s was deleted in this cluster", p.ID))
 		return nil
 	}
-	request := api.DeleteRequest{By: im.env.User, Reason: line("imported, originally " + original)}
+	request := api.DeleteRequest{By: im.env.User, Reason: line("imported, originally " + original.Pin)}
 	err := im.servers.Do(ctx, func(ctx context.Context, c *api.Client) error { return c.Pin(ctx, p.ID, request) })
 	if err != nil {
 		return fmt.Errorf("%s: imported as %s, but not pinned, so retention may delete it: %w", b, p.ID, err)
 	}
-	im.out.note(b, "", "pinned, because the original was "+original)
+	im.out.note(b, "", "pinned, because the original was "+original.Pin)
 	return nil
 }
 
-// protectsAsWell reports whether a pin can replace the original one. A manual pin is the strongest, because it lasts until that package
-// is unpinned. Being part of a release is the weakest, because such a package can still be deleted by its ID.
-func protectsAsWell(pin, original string) bool {
-	if pin == "" {
+// protectsAsWell reports whether the pin of a package can replace the original one.
+func protectsAsWell(p catalog.Package, original exported.Contents) bool {
+	have, want := catalog.KindOfPin(p.PinKind, p.Pin), catalog.KindOfPin(original.PinKind, original.Pin)
+	if have == "" {
 		return false
 	}
-	isManual := !strings.HasPrefix(pin, tagPin) && !strings.HasPrefix(pin, releasePin)
-	return isManual || pin == original || strings.HasPrefix(original, releasePin)
+	return have == catalog.PinManual || have == want || want == catalog.PinRelease
 }

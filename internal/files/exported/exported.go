@@ -37,7 +37,8 @@ type Contents struct {
 	Labels  map[string]string `json:"labels,omitempty"`
 	Comment string            `json:"comment,omitempty"`
 	Built   time.Time         `json:"built_at"`
-	Pin     string            `json:"pin,omitempty"` // who or which tag pinned the package, and why
+	Pin     string            `json:"pin,omitempty"`      // who or which tag pinned the package, and why
+	PinKind catalog.PinKind   `json:"pin_kind,omitempty"` // read it with catalog.KindOfPin
 	Job     Job               `json:"job,omitzero"`
 	Files   []File            `json:"files"`
 
@@ -92,7 +93,7 @@ type File struct {
 // so that the directory can be moved.
 func New(p catalog.Package, files []catalog.File) Contents {
 	c := Contents{Format: format, Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels, Comment: p.Comment, Built: p.Built()}
-	c.Pin = p.Pin
+	c.Pin, c.PinKind = p.Pin, p.PinKind
 	c.Job = JobOf(p)
 	taken := paths{}
 	for i, f := range files {

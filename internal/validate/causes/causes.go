@@ -9,21 +9,12 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sys/lazyre"
 )
 
 // A Finding is a finding with the path of its file. The path is empty for a finding about the package.
 type Finding struct {
 	Path string
 	catalog.Finding
-}
-
-// cutDetail matches the stored message about a truncated file, including the position at which the parser reached its end.
-var cutDetail = lazyre.New(`: the file is cut off: ([^;]* bytes); .*?(\. [A-Z]|$)`)
-
-// Brief returns the message without details that do not help to correct the fault.
-func (f Finding) Brief() string {
-	return cutDetail().ReplaceAllString(f.Message, ": the file is truncated: $1$2")
 }
 
 // A Cause is a finding that no other finding explains.

@@ -2,12 +2,10 @@ package causes
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/validate"
 )
 
 // parse reads lines of the form PATH SEVERITY CODE TEXT.
@@ -27,7 +25,7 @@ var stored = map[string]struct{ findings, want string }{
 		core.pdb error PDB-TRUNC
 		pay.dll error GEN-NOLINES no line information: was linked with pay_x.pdb DE-1, but the package has F0-1 from another build
 		pay.dll error PE-PDB-MISMATCH was linked with pay_x.pdb DE-1, but the package has F0-1 from another build
-		pay_x.pdb warning GEN-DUP comes from the same link as package 01MA/pay_x.pdb, in another form`,
+		pay_x.pdb warning GEN-DUP comes from the same link as package 01JD3Z00000000000000000000/pay_x.pdb, in another form`,
 		"PDB-TRUNC[core.dll] PE-PDB-MISMATCH[pay.dll pay_x.pdb]"},
 	"two architectures": {`
 		bin/x64/a.dll error GEN-NOLINES
@@ -77,12 +75,12 @@ func TestFold(t *testing.T) {
 func TestRules(t *testing.T) {
 	for c, r := range rules {
 		if r.own|r.debug|r.program >= c {
-			t.Errorf("the class of %s is explained by a later one, which allows cycles", r.codes)
+			t.Errorf("class %b is explained by a later one, which allows cycles", c)
 		}
 	}
-	for code := range classByCode {
-		if !slices.ContainsFunc(validate.Codes, func(c validate.Code) bool { return c.ID == code }) {
-			t.Errorf("%s is no code", code)
+	for code, c := range classByCode {
+		if c&(c-1) != 0 {
+			t.Errorf("%s has the traits of several classes", code)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/validate"
 )
 
 // maxExtended is the length from which a message is not extended, because the catalog refuses very long ones.
@@ -17,6 +18,7 @@ const maxFiles = 100_000
 // A Checked file is a file of a package with the results of its validation.
 type Checked struct {
 	Path     string
+	SHA256   catalog.Digest
 	Kind     catalog.FileKind
 	IDs      []catalog.IDs
 	Findings []catalog.Finding
@@ -63,7 +65,7 @@ func NameOrigins(checked []Checked, origin func(at int) Origin) {
 			finding := &program.Findings[n.at]
 			own.linkFrom(finding)
 			ofDebug.linkFrom(finding)
-			finding.Message = n.withOrigins(own.Text, debug.Path, ofDebug.Text)
+			finding.Message = n.withOrigins(validate.ServedName(program.Path, program.SHA256), own.Text, debug.Path, ofDebug.Text)
 		}
 	}
 }
@@ -80,10 +82,10 @@ func (o Origin) linkFrom(f *catalog.Finding) {
 }
 
 // withOrigins returns the message about a program with the origins that are known.
-func (n *node) withOrigins(own, debugPath, ofDebug string) string {
-	name, text, _ := strings.Cut(n.Message, ": ")
+func (n *node) withOrigins(name, own, debugPath, ofDebug string) string {
+	parts := n.Parts(name)
 	if n.class == mismatched {
-		text = name + " " + text
+		parts.Text = name + " " + parts.Text
 	} else if ofDebug == "" {
 		ofDebug = "another build"
 	}
@@ -98,7 +100,8 @@ func (n *node) withOrigins(own, debugPath, ofDebug string) string {
 	if known == nil {
 		return n.Message
 	}
-	return name + ": " + strings.Join(known, ", and ") + "; " + text
+	parts.Text = strings.Join(known, ", and ") + "; " + parts.Text
+	return parts.Message()
 }
 
 // SameBuild reports whether a file is from the build of a stored file with the same key. The key of a PE image does not prove that, because

@@ -80,11 +80,6 @@ func distance(a, b string) (n int) {
 	return n
 }
 
-// mentions has the texts before and at the end of the name of a debug file in a message.
-var mentions = [][2]string{
-	{` its debug file is "`, `"`}, {` its debug link names "`, `"`}, {`: needs "`, `"`}, {` was linked with `, `.pdb `}, {`: needs `, `.pdb `},
-}
-
 // debugNames returns the names that the debug file of a program may have: the name in its findings, or else the usual ones.
 func (f *file) debugNames(name string) []string {
 	if first(broken|mismatched|lacking, f) == nil {
@@ -93,11 +88,8 @@ func (f *file) debugNames(name string) []string {
 	ext := path.Ext(name)
 	stem := strings.TrimSuffix(name, ext)
 	for _, n := range f.findings {
-		for _, m := range mentions {
-			_, rest, _ := strings.Cut(n.Message, m[0])
-			if named, _, ok := strings.Cut(rest, m[1]); ok {
-				return []string{symid.Fold(named + strings.TrimRight(m[1], `" `)), name + ".sym", stem + ".sym"}
-			}
+		if named := n.DebugFile(); named != "" {
+			return []string{symid.Fold(named), name + ".sym", stem + ".sym"}
 		}
 	}
 	switch ext {

@@ -2,9 +2,9 @@ package causes
 
 import (
 	"cmp"
-	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
 )
 
 // A class says what a finding means for other findings. Several classes form a set. Only earlier classes explain later ones, so there
@@ -27,49 +27,46 @@ const (
 	lacking = noDebugFile | noProgram | noLines | unmetAlone | unmet
 )
 
-// rules has the codes of each class, and the classes that explain it: in the same file, in its debug file, and in its program.
+// rules has the trait of the codes in each class, and the classes that explain it: in the same file, in its debug file, and in its program.
 var rules = map[class]struct {
-	codes               string
+	trait               validate.Trait
 	own, debug, program class
 }{
-	lost: {codes: "GEN-EMPTY GEN-ZEROS GEN-LFS GEN-HTML GEN-CRLF GEN-UNKNOWN GEN-EXT GEN-COMPRESSED GEN-CONTAINER " +
-		"PE-TRUNC PDB-TRUNC PDB-HOLE PPDB-TRUNC ELF-TRUNC MO-TRUNC"},
-	unreadable: {own: lost, codes: "PE-HDR PE-RSDS PE-EMBED PE-DWARF PDB-SB PDB-DIR PDB-INFO PDB-DBI PDB-LINES PDB-COMPILER PDB-FASTLINK " +
-		"PPDB-ROOT PPDB-STREAMS PPDB-TABLES ELF-HDR ELF-COMP ELF-DWARF MO-HDR MO-FAT MO-DSYM-EMPTY MO-DWARF " +
-		"SYM-MODULE SYM-ID SYM-EMPTY SYM-RECORD WASM-HDR WASM-DWARF"},
-	blemished:   {own: lost, codes: "PE-SYMS PE-UNWIND PE-TABLES PE-CLR PE-CHECKSUM PDB-TYPES PDB-SYMS PPDB-CHECKSUM WASM-CUSTOM"},
-	mismatched:  {codes: "PE-PDB-MISMATCH ELF-PAIR MO-DSYM-MISMATCH"},
-	noDebugFile: {debug: broken, codes: "PE-PDB-MISSING ELF-NODEBUG ELF-DLINK-MISSING ELF-DLINK-CRC MO-DSYM-MISSING WASM-NODBG"},
-	noProgram:   {program: broken, codes: "PDB-ORPHAN ELF-ORPHAN"},
-	noLines:     {own: broken, debug: broken, codes: "PE-NODEBUG-LINK PE-NOLINES PDB-NOLINES PDB-STRIPPED PPDB-NODOC ELF-NOLINES ELF-GO MO-NOLINES WASM-NOLINES"},
+	lost:        {trait: validate.Lost},
+	unreadable:  {trait: validate.Unreadable, own: lost},
+	blemished:   {trait: validate.Blemished, own: lost},
+	mismatched:  {trait: validate.Mismatched},
+	noDebugFile: {trait: validate.NoDebugFile, debug: broken},
+	noProgram:   {trait: validate.Orphan, program: broken},
+	noLines:     {trait: validate.NoLines, own: broken, debug: broken},
 	unmetAlone:  {own: noDebugFile, debug: broken},
-	unmet:       {own: broken | mismatched | noLines, debug: broken | noLines, codes: "GEN-NOLINES"},
-	known:       {own: lost | mismatched, program: mismatched, codes: "GEN-DUP GEN-CONFLICT"},
+	unmet:       {trait: validate.Unmet, own: broken | mismatched | noLines, debug: broken | noLines},
+	known:       {trait: validate.Known, own: lost | mismatched, program: mismatched},
 }
 
 var classByCode = func() map[string]class {
 	m := map[string]class{}
-	for c, r := range rules {
-		for code := range strings.FieldsSeq(r.codes) {
-			m[code] = c
+	for _, code := range validate.Codes {
+		for c, r := range rules {
+			if code.Traits&r.trait != 0 {
+				m[code.ID] |= c
+			}
 		}
 	}
 	return m
 }()
 
-// classOf returns 0 for a finding that neither explains others nor has a cause. Some codes have several meanings, which only severity and
-// message tell apart. All released versions wrote these messages.
+// classOf returns 0 for a finding that neither explains others nor has a cause. Some codes have several meanings.
 func classOf(f Finding) class {
-	says := func(text string) bool { return strings.Contains(f.Message, text) }
 	fault := f.Severity == catalog.Error && f.Policy == "" || f.Policy == catalog.Allowed // an error without any policy
 	switch c := classByCode[f.Code]; {
-	case f.Severity == catalog.Info, c == known && !says(" package "):
+	case f.Severity == catalog.Info, c == known && len(f.OtherPackages()) == 0:
 		return 0
 	case c&broken != 0 && !fault && f.Code != "GEN-EMPTY":
 		return blemished
 	case f.Code == "ELF-NODEBUG" && fault: // about the debug file itself
 		return unreadable
-	case c == unmet && (says(" is not in the package") || says(": no dSYM for ") || says(": found no .debug_info")):
+	case c == unmet && f.Variant() == catalog.VariantNoDebugFile:
 		return unmetAlone
 	default:
 		return c

@@ -49,15 +49,6 @@ type part struct {
 	published      bool // it has the finding validate.CodePublished
 }
 
-// lackingCodes are the findings about missing debug information, beside those that end in NOLINES.
-var lackingCodes = []string{
-	"ELF-NODEBUG", "ELF-DLINK-MISSING", "ELF-PAIR", "ELF-GO", "PE-PDB-MISSING", "PE-PDB-MISMATCH", "PE-NODEBUG-LINK", "PE-NB10", "PE-RSDS",
-	"PDB-STRIPPED", "PPDB-NODOC",
-}
-
-// uselessCodes are the findings that say that debuggers do not get the lines of a file, even if it has some.
-var uselessCodes = []string{"GEN-FEWLINES", "PDB-FASTLINK"}
-
 func hasCode(f catalog.File, codes ...string) bool {
 	return slices.ContainsFunc(f.Findings, func(x catalog.Finding) bool { return slices.Contains(codes, x.Code) })
 }
@@ -100,7 +91,7 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 func isProgram(f catalog.File) bool {
 	ext := strings.ToLower(path.Ext(f.Path))
 	switch {
-	case hasCode(f, "GEN-OBJ", "GEN-CORE", "GEN-INDEX", "PDB-COMPILER"), slices.Contains([]string{".dwo", ".dwp", ".dwz", ".json", ".plist"}, ext),
+	case validate.AnyHasTrait(f.Findings, validate.NoProgram), slices.Contains([]string{".dwo", ".dwp", ".dwz", ".json", ".plist"}, ext),
 		strings.Contains(f.Path, ".dwz/"):
 		return false
 	case f.Kind == "" || f.Kind == catalog.KindBreakpad || systemOfKind[f.Kind] != "":
@@ -125,7 +116,7 @@ func (c *content) addFile(f catalog.File) {
 
 func newPart(f catalog.File, ids catalog.IDs) part {
 	has := func(q catalog.Quality) bool { return slices.Contains(f.Quality, q) }
-	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: hasCode(f, uselessCodes...)}
+	p := part{path: f.Path, name: path.Base(f.Path), kind: f.Kind, digest: f.SHA256, id: ids.DebugID, warned: validate.AnyHasTrait(f.Findings, validate.UselessLines)}
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
 	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
 	p.buildID = fullBuildID(f.Kind, ids)
@@ -196,7 +187,7 @@ func (p *part) addFinding(x catalog.Finding) {
 	switch {
 	case x.Code == catalog.CodeAltLink:
 		p.dwz = x.NeededKeys()
-	case slices.Contains(lackingCodes, x.Code) || strings.HasSuffix(x.Code, "-NOLINES"):
+	case validate.HasTrait(x.Code, validate.OwnDebugInfoMissing):
 		elsewhere := x.NeededKeys()
 		p.warned = p.warned || x.Severity != catalog.Info || validate.IsExcused(x) || len(elsewhere) > 0
 		if name, id, ok := x.MissingPDB(); ok {

@@ -3,10 +3,10 @@ package releases
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
 )
 
 // checkShipped reports the shipped programs that are not the pushed builds.
@@ -55,11 +55,9 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	}
 }
 
-var damageCodes = []string{"GEN-ZEROS", "GEN-LFS", "GEN-HTML", "GEN-UNKNOWN", "GEN-COMPRESSED", "GEN-CONTAINER", "MO-FAT"}
-
 func isDamage(f catalog.Finding) bool {
 	return f.Code == "GEN-EMPTY" || // in a folder, that is only a warning
-		isError(f) && (slices.Contains(damageCodes, f.Code) || strings.HasSuffix(f.Code, "-TRUNC") || strings.HasSuffix(f.Code, "-HDR"))
+		isError(f) && validate.HasTrait(f.Code, validate.Unchecked)
 }
 
 // checkPushed checks a shipped program that has the id of a pushed one.

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
+	"symkeep/internal/validate"
 	"symkeep/raftfsm/view"
 )
 
@@ -96,7 +97,7 @@ func (s *Service) searchUpstreams(ctx context.Context, d *unconfirmedGap, fetch 
 // hasReadableLines reports whether an upstream's file contains line information that debuggers can use. If it refers to a dwz
 // file, that file must be served too.
 func (s *Service) hasReadableLines(ctx context.Context, d *unconfirmedGap, rating upstream.Rating, fetch bool) bool {
-	isUseless := func(code string) bool { return slices.Contains(uselessCodes, code) }
+	isUseless := func(code string) bool { return validate.HasTrait(code, validate.UselessLines) }
 	if !rating.Lines || slices.ContainsFunc(rating.Codes, isUseless) {
 		return false
 	}

@@ -137,7 +137,7 @@ func TestWaivedFilesLimit(t *testing.T) {
 
 // TestExcusedFilesHaveCode uses the stored wording of the findings.
 func TestExcusedFilesHaveCode(t *testing.T) {
-	for _, reason := range []string{"this is normal for a system library", "the product has accepted this gap", catalog.ReasonRuntime} {
+	for _, reason := range []string{"this is normal for a system library", "the product has accepted this gap", "this is normal for a runtime library"} {
 		stripped := new(world).elf("libz.so-")
 		stripped.Quality = nil
 		stripped.Findings = []catalog.Finding{{Code: "ELF-NODEBUG", Severity: catalog.Info, Message: "libz.so: stripped; " + reason}}

@@ -5,7 +5,6 @@ package diagnostic
 import (
 	"path"
 	"path/filepath"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -40,7 +39,9 @@ func List(r api.Result) (list []Diagnostic) {
 }
 
 func newDiagnostic(local string, f causes.Cause) Diagnostic {
-	text := strings.TrimPrefix(f.Brief(), symid.BaseName(f.Path)+": ")
+	parts := f.BriefParts(symid.BaseName(f.Path))
+	parts.Name = ""
+	text := parts.Message()
 	if f.Policy != "" {
 		text += " The policy has " + string(f.Policy) + " this finding."
 	}

@@ -159,8 +159,8 @@ func shippedFile(f validate.File, r catalog.FileReport) catalog.File {
 		file.Keys = append(file.Keys, r.Keys[0].Key)
 	}
 	for _, x := range r.Findings {
-		if _, _, namesPDB := x.MissingPDB(); !namesPDB && x.Code != "ELF-DLINK-MISSING" { // the name of the debug file reveals a launcher
-			x.Message, x.Links = "", catalog.FindingLinks{}
+		if _, _, namesPDB := x.MissingPDB(); !namesPDB && x.Code != "ELF-DLINK-MISSING" { // older servers read its name from the message
+			x.Message, x.Links, x.Facts = "", catalog.FindingLinks{}, catalog.FindingFacts{}
 		}
 		if x.Severity != catalog.Info {
 			file.Findings = append(file.Findings, x)

@@ -1,0 +1,98 @@
+package catalog
+
+// FindingFacts are what programs need to know about a finding besides its code and its links, so that they never read its message. The
+// catalog stores them from feature level 18 on. Read them with the methods of Finding, which also handle older findings.
+type FindingFacts struct {
+	// Typed says that the facts and the links are complete, even where they are empty. Without it, old_findings.go decodes them.
+	Typed bool `json:"typed,omitempty"`
+
+	Reason    Reason  `json:"reason,omitempty"`
+	Variant   Variant `json:"variant,omitempty"`
+	DebugFile string  `json:"debug_file,omitempty"` // the name of the debug file that a binary refers to
+
+	// NotRuntime says that a file has the name of a runtime library, such as System.Shop.dll, but another publisher.
+	NotRuntime bool `json:"not_runtime,omitempty"`
+	// Brief can replace the Text of the message where its details would not help to correct the fault.
+	Brief string `json:"brief,omitempty"`
+}
+
+// A Reason says why a finding has another severity than its code usually has.
+type Reason string
+
+// The reasons. Their values are stored. All but the last make a finding informational.
+const (
+	ReasonLauncher      Reason = "launcher"       // the file is the .NET launcher
+	ReasonRuntime       Reason = "runtime"        // a runtime library, or another launcher
+	ReasonBundled       Reason = "bundled"        // a dependency inside a single-file application
+	ReasonSystem        Reason = "system"         // an operating system library
+	ReasonWaiver        Reason = "waiver"         // the product has accepted the gap
+	ReasonBuildSystem   Reason = "build-system"   // the file belongs to the build system
+	ReasonScratchFile   Reason = "scratch-file"   // the same, and it is not served
+	ReasonBundledUnused Reason = "bundled-unused" // a bundled dependency that is not served
+	ReasonSameCode      Reason = "same-code"      // debuggers get another file with the same code
+	ReasonNothingServed Reason = "nothing-served" // the finding is an error, because the package has no file that can be served
+)
+
+// A Variant tells apart the meanings of a code that has several.
+type Variant string
+
+// VariantNoDebugFile says that a binary has no debug information because its debug file is not in the package.
+const VariantNoDebugFile Variant = "no-debug-file"
+
+// NewFinding returns a finding whose facts and links are complete once the caller has set those that apply.
+func NewFinding(code string, severity Severity, message string) Finding {
+	return Finding{Code: code, Severity: severity, Message: message, Facts: FindingFacts{Typed: true}}
+}
+
+// WithFacts returns the finding with its facts and links, which it decodes if the finding is from an older row or server.
+func (f Finding) WithFacts() Finding {
+	f.Links, f.Facts = f.links(), f.facts()
+	return f
+}
+
+func (f Finding) facts() FindingFacts {
+	if f.Facts.Typed {
+		return f.Facts
+	}
+	return decodeOldFacts(f)
+}
+
+// Reason returns why the finding has another severity than usual, or "".
+func (f Finding) Reason() Reason { return f.facts().Reason }
+
+// Variant returns the meaning of the finding if its code has several, or "".
+func (f Finding) Variant() Variant { return f.facts().Variant }
+
+// DebugFile returns the name of the debug file that the finding is about, or "".
+func (f Finding) DebugFile() string { return f.facts().DebugFile }
+
+// SaysNotRuntime reports whether the finding is about a file that only has the name of a runtime library.
+func (f Finding) SaysNotRuntime() bool { return f.facts().NotRuntime }
+
+// ExcusesThirdPartyFile reports whether a finding is informational because the user ships its file, but has not built it. The state
+// machine depends on the result.
+func (f Finding) ExcusesThirdPartyFile() bool {
+	if f.Severity != Info {
+		return false
+	}
+	reason := f.Reason()
+	return reason == ReasonLauncher || reason == ReasonRuntime || reason == ReasonBundled
+}
+
+// The feature levels from which the catalog stores the links and the facts of findings. Package raftfsm names them.
+const (
+	levelOfLinks = 17
+	levelOfFacts = 18
+)
+
+// StoredAt returns the finding without the fields that the catalog does not store at a feature level, because older nodes would stop
+// at them.
+func (f Finding) StoredAt(level int) Finding {
+	if level < levelOfFacts {
+		f.Facts = FindingFacts{}
+	}
+	if level < levelOfLinks {
+		f.Links = FindingLinks{}
+	}
+	return f
+}

@@ -1,0 +1,32 @@
+package validate
+
+import "symkeep/internal/catalog"
+
+// reasonClauses explain the reasons in messages. Released nodes and clients parse them, so catalog/old_findings.go has a frozen copy.
+var reasonClauses = map[catalog.Reason]string{
+	catalog.ReasonLauncher:      "this is normal for the .NET launcher",
+	catalog.ReasonRuntime:       "this is normal for a runtime library",
+	catalog.ReasonBundled:       "this is allowed for a dependency inside a single-file application",
+	catalog.ReasonSystem:        "this is normal for a system library",
+	catalog.ReasonWaiver:        "the product has accepted this gap",
+	catalog.ReasonBuildSystem:   "no action is needed, because the file belongs to the build system",
+	catalog.ReasonScratchFile:   "this build system file is not served",
+	catalog.ReasonBundledUnused: "this bundled file is not served",
+	catalog.ReasonSameCode:      "debuggers get that file, which has the same code",
+	catalog.ReasonNothingServed: "this is an error because no file in the package can be served",
+}
+
+// addReason records why a finding has another severity than usual.
+func addReason(f *catalog.Finding, reason catalog.Reason) {
+	f.Facts.Reason = reason
+	f.AddClause(reasonClauses[reason])
+}
+
+// makeInfo lowers the severity of a finding, and replaces its advice with the reason why no action is needed.
+func makeInfo(f *catalog.Finding, reason catalog.Reason) {
+	if f.Reason() == catalog.ReasonNothingServed {
+		f.RemoveClause(reasonClauses[catalog.ReasonNothingServed])
+	}
+	f.Severity, f.Policy, f.Message = catalog.Info, "", f.Parts("").Text
+	addReason(f, reason)
+}

@@ -1,0 +1,250 @@
+package raftfsm
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm/schema"
+)
+
+// An older node stops at a command or field that it doesn't know, and diverges if a newer one stores a field that it doesn't store. So
+// levelsFile lists each of them with the feature level from which it may be used.
+const levelsFile = "testdata/levels.txt"
+
+// releasedLevel is the highest released level, and releasedSum the checksum of the entries up to it. Update both only for a release.
+const (
+	releasedLevel = 17
+	releasedSum   = "b7f0212a2a1119c0"
+)
+
+// neverStored is the level of a field that only API responses contain. levelsFile writes it as "api".
+const neverStored = 0
+
+// storedRows are the types that the catalog stores or that commands return. Results are part of the rolling hash.
+var storedRows = []reflect.Type{
+	reflect.TypeFor[schema.Head](),
+	reflect.TypeFor[schema.Member](),
+	reflect.TypeFor[schema.LayoutsRow](),
+	reflect.TypeFor[schema.PackageRow](),
+	reflect.TypeFor[schema.FileFacts](),
+	reflect.TypeFor[schema.NoticeRow](),
+	reflect.TypeFor[schema.ProductRow](),
+	reflect.TypeFor[schema.GapList](),
+	reflect.TypeFor[configurationRow](),
+	reflect.TypeFor[departedRow](),
+	reflect.TypeFor[catalog.PinnedRelease](),
+	reflect.TypeFor[TickValue](),
+	reflect.TypeFor[RetryValue](),
+	reflect.TypeFor[AddFilesValue](),
+	reflect.TypeFor[CommitValue](),
+	reflect.TypeFor[VerdictValue](),
+	reflect.TypeFor[ReceiptsValue](),
+	reflect.TypeFor[RetireValue](),
+	reflect.TypeFor[SweepValue](),
+}
+
+func TestEveryCommandAndFieldHasALevel(t *testing.T) {
+	levels, found := readLevels(t), replicatedNames()
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		if _, listed := levels[name]; !listed {
+			t.Errorf("%s has no feature level, so it would stop older nodes during a rolling upgrade. Add the line %q to raftfsm/%s. "+
+				"Then make Requires return that level for commands that use it, store it only from that level on, and describe it in FORMAT.md",
+				name, fmt.Sprint(name, " ", releasedLevel+1), levelsFile)
+		}
+	}
+	released := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(levels)) {
+		field, exists := found[name]
+		level := levels[name]
+		switch {
+		case !exists:
+			t.Errorf("%s is listed in %s, but no longer exists. Old logs and rows need it, so restore it", name, levelsFile)
+		case level > MaxFeature:
+			t.Errorf("%s has level %d, so raise MaxFeature", name, level)
+		case level > releasedLevel && field.isAlwaysWritten() && levels[field.owner] <= releasedLevel:
+			t.Errorf("%s would also be written below level %d. Add omitzero to its JSON tag", name, level)
+		}
+		if level != neverStored && level <= releasedLevel {
+			fmt.Fprintln(released, name, level, field.Tag.Get("json"))
+		}
+	}
+	if got := fmt.Sprintf("%x", released.Sum(nil)[:8]); got != releasedSum && !t.Failed() {
+		t.Errorf("the entries up to the released level %d have changed (checksum %s). Give new ones level %d, and keep the JSON tags of old ones",
+			releasedLevel, got, releasedLevel+1)
+	}
+}
+
+// TestRequiresKnowsNewFields sets each new field of each command in turn.
+func TestRequiresKnowsNewFields(t *testing.T) {
+	levels := readLevels(t)
+	for _, zero := range kinds {
+		typ := reflect.TypeOf(zero)
+		if want := levels[typ.String()]; Requires(zero) != want {
+			t.Errorf("Requires(%s{}) = %d, want %d as in %s. Add a case to Requires", typ, Requires(zero), want, levelsFile)
+		}
+		eachFieldPath(typ, nil, func(path []replicatedField) {
+			field := path[len(path)-1]
+			if levels[field.name()] <= releasedLevel {
+				return
+			}
+			c := reflect.New(typ).Elem()
+			setNonZero(c, path)
+			if got := Requires(c.Interface().(Command)); got < levels[field.name()] {
+				t.Errorf("Requires(%s with %s) = %d, want %d. Add a case to Requires", typ, field.name(), got, levels[field.name()])
+			}
+		})
+	}
+}
+
+// TestStoredRowsAreListed keeps storedRows complete.
+func TestStoredRowsAreListed(t *testing.T) {
+	found := replicatedNames()
+	files, _ := filepath.Glob("*.go")
+	inSchema, _ := filepath.Glob("schema/*.go")
+	for _, name := range slices.Concat(files, inSchema) {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for node := range ast.Preorder(f) {
+			spec, ok := node.(*ast.TypeSpec)
+			if !ok || !hasJSONTag(spec) {
+				continue
+			}
+			typ := f.Name.Name + "." + spec.Name.Name
+			if _, listed := found[typ]; !listed && !slices.Contains(localTypes, typ) {
+				t.Errorf("%s has JSON tags. If the catalog stores it or a command returns it, add it to storedRows, and otherwise to localTypes", typ)
+			}
+		}
+	}
+}
+
+// localTypes have JSON tags, but are not replicated.
+var localTypes = []string{"raftfsm.Result"}
+
+func hasJSONTag(spec *ast.TypeSpec) bool {
+	s, ok := spec.Type.(*ast.StructType)
+	return ok && slices.ContainsFunc(s.Fields.List, func(f *ast.Field) bool { return f.Tag != nil && strings.Contains(f.Tag.Value, "json:") })
+}
+
+func readLevels(t *testing.T) map[string]int {
+	t.Helper()
+	text, err := os.ReadFile(levelsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	levels := map[string]int{}
+	for line := range strings.Lines(string(text)) {
+		words := strings.Fields(line)
+		if len(words) == 0 || words[0] == "#" {
+			continue
+		}
+		level, err := strconv.Atoi(strings.Replace(words[len(words)-1], "api", "0", 1))
+		if err != nil || len(words) != 2 {
+			t.Fatalf("%s: line %q: expected a name and a level", levelsFile, line)
+		}
+		levels[words[0]] = level
+	}
+	return levels
+}
+
+// A replicatedField is a field of a command or row. For the type itself, it is the zero value.
+type replicatedField struct {
+	reflect.StructField
+	owner string
+}
+
+func (f replicatedField) name() string { return f.owner + "." + f.Name }
+
+func (f replicatedField) isAlwaysWritten() bool {
+	tag := f.Tag.Get("json")
+	omitted := strings.Contains(tag, ",omitzero") || (strings.Contains(tag, ",omitempty") && f.Type.Kind() != reflect.Struct)
+	return f.owner != "" && !omitted
+}
+
+// replicatedNames returns the Go names of all commands and rows, of the structs in them, and of their fields.
+func replicatedNames() map[string]replicatedField {
+	roots := slices.Clone(storedRows)
+	for _, c := range kinds {
+		roots = append(roots, reflect.TypeOf(c))
+	}
+	names := map[string]replicatedField{}
+	for _, root := range roots {
+		names[root.String()] = replicatedField{}
+		eachFieldPath(root, nil, func(path []replicatedField) {
+			field := path[len(path)-1]
+			names[field.owner], names[field.name()] = replicatedField{}, field
+		})
+	}
+	return names
+}
+
+// eachFieldPath visits every encoded field below a type, with the fields that lead to it.
+func eachFieldPath(typ reflect.Type, path []replicatedField, visit func([]replicatedField)) {
+	for slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map}, typ.Kind()) {
+		typ = typ.Elem()
+	}
+	isOwnAncestor := slices.ContainsFunc(path, func(f replicatedField) bool { return f.owner == typ.String() })
+	if typ.Kind() != reflect.Struct || typ == reflect.TypeFor[time.Time]() || isOwnAncestor {
+		return
+	}
+	for field := range typ.Fields() {
+		if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
+			next := append(slices.Clone(path), replicatedField{field, typ.String()})
+			visit(next)
+			eachFieldPath(field.Type, next, visit)
+		}
+	}
+}
+
+// setNonZero sets the field at the end of a path, and creates the values that lead to it.
+func setNonZero(v reflect.Value, path []replicatedField) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		setNonZero(v.Elem(), path)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		setNonZero(v.Index(0), path)
+	case reflect.Array:
+		setNonZero(v.Index(0), path)
+	case reflect.Map:
+		value := reflect.New(v.Type().Elem()).Elem()
+		setNonZero(value, path)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.Zero(v.Type().Key()), value)
+	case reflect.Struct:
+		switch {
+		case len(path) > 0:
+			setNonZero(v.FieldByIndex(path[0].Index), path[1:])
+		case v.Type() == reflect.TypeFor[time.Time]():
+			v.Set(reflect.ValueOf(time.Unix(1, 0)))
+		default:
+			setNonZero(v.Field(0), nil)
+		}
+	default:
+		for _, text := range []string{`1`, `"x"`, `true`} {
+			if json.Unmarshal([]byte(text), v.Addr().Interface()) == nil {
+				return
+			}
+		}
+		panic(fmt.Sprintf("cannot set a %s", v.Type()))
+	}
+}

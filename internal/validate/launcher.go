@@ -16,8 +16,7 @@ import (
 
 // isAboutLauncher reports whether a finding about missing debug information shows that its file is the .NET launcher.
 func isAboutLauncher(f catalog.Finding) bool {
-	lacksDebugFile := f.Variant() == catalog.VariantNoDebugFile
-	return (lacksDebugFile && runtimes.IsLauncherDebugFile(f.DebugFile())) || f.Reason() == catalog.ReasonLauncher
+	return runtimes.IsLauncherDebugFile(f.DebugFile()) || f.Reason() == catalog.ReasonLauncher
 }
 
 // MayBeLauncher reports whether a file is a binary that is not named like a library or a debug file.

@@ -91,6 +91,10 @@ func (o outbox) FixesFailure(ctx context.Context, p catalog.Package) (bool, erro
 	return o.n.releases.FixesFailure(ctx, p)
 }
 
+func (o outbox) FailureNeedsAction(ctx context.Context, p catalog.Package) (bool, error) {
+	return o.n.releases.FailureNeedsAction(ctx, p)
+}
+
 func (o outbox) Package(_ context.Context, id catalog.PackageID) (catalog.Package, error) {
 	p, err := o.n.fsm.Package(id)
 	p.Reason = explain.PackageReason(o.n.fsm, p)

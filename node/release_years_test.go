@@ -38,11 +38,15 @@ const (
 	failedKept     = "failed pushes of pinned releases keep their files"
 	trashKept      = "the trash keeps what pinned releases need, with an alarm"
 	othersExpire   = "unprotected builds expire"
+
+	completeIsServed = "a complete release can be debugged"
+	statusIsOwn      = "only its own pushes, waivers and removals change the status of a release"
+	othersAddNothing = "the checks of other builds record nothing"
 )
 
-// TestReleaseYears simulates three teams under the manual's retention rules. The engine team publishes a shared library. The shop
+// TestReleaseYears simulates four teams under the manual's retention rules. The engine team publishes a shared library. The shop
 // team ships that library from three release branches, with partial hotfixes, backports and late tags. The game team uses every
-// way to remove data; see gameTeam. The slow run covers two years, and the quick run three months.
+// way to remove data; see gameTeam. The desk team keeps its version numbers after each tag; see deskTeam. The slow run covers two years, and the quick run three months.
 func TestReleaseYears(t *testing.T) {
 	t.Parallel()
 	weeks := fulltest.SimulationLength(13, 104)
@@ -91,6 +95,7 @@ type releaseSimulation struct {
 	week    int
 	library []byte                   // the template of all binaries
 	tokens  map[string]catalog.Token // by product
+	origin  catalog.Origin           // of the next pushes
 
 	engine     pushedBinary // the newest build of the shared library
 	branches   []*releaseBranch
@@ -130,7 +135,7 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 	}
 	s := &releaseSimulation{testNode: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
 		tokens: map[string]catalog.Token{}, violations: map[string]string{}}
-	for _, product := range []string{"engine", "shop", "codec", "game"} {
+	for _, product := range []string{"engine", "shop", "codec", "game", "desk"} {
 		_, s.tokens[product] = n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
 	}
 	return s
@@ -139,10 +144,11 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 // simulateReleases returns the violated guarantees.
 func simulateReleases(t *testing.T, seed uint64, weeks, level int, rules []string) map[string]string {
 	s := startSimulation(t, seed, level)
-	_, err := s.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "v*"}})
+	_, err := s.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "v*"}})
 	s.check(err)
 
 	game := &gameTeam{releaseSimulation: s, rnd: rand.New(rand.NewPCG(seed, 17)), rules: rules, tagPrefix: "v"}
+	desk := newDeskTeam(s, seed)
 	for s.week = 1; s.week <= weeks; s.week++ {
 		s.pushNightlies()
 		if slices.Contains([]int{1, weeks / 4, weeks / 2}, s.week) {
@@ -156,8 +162,11 @@ func simulateReleases(t *testing.T, seed uint64, weeks, level int, rules []strin
 		}
 		if level >= raftfsm.FeatureReleases {
 			game.work()
+			desk.work()
 		}
 		s.passWeek()
+		desk.verify()
+		desk.verifyOthers()
 		if (weeks-s.week)%4 == 0 { // checking every release is slow, and violations persist
 			s.verify()
 			game.verify()
@@ -318,7 +327,7 @@ func (s *releaseSimulation) pushFiles(product, version string, labels map[string
 		entries = append(entries, b.entry())
 	}
 	time.Sleep(time.Millisecond) // package IDs sort by time
-	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product]})
+	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product], Origin: s.origin})
 	key := fmt.Sprint(time.Now().UnixNano())
 	opened, err := s.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels)})
 	s.check(err)

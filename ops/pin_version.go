@@ -83,6 +83,14 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 		case p.State == catalog.StateGood || p.State == catalog.StateStuck:
 			ids = append(ids, p.ID)
 		case p.State.Live() && p.Pin != "":
+			expired, err := b.hasExpiredFiles(ctx, p)
+			if err != nil {
+				return err
+			}
+			if expired {
+				render.Wrap(b.env.Stderr, "warning: ", fmt.Sprintf("package %s has failed, and its files have expired", p.ID))
+				continue
+			}
 			included = true
 			render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("the release includes package %s, which is %s, so debuggers do not get its files now", p.ID, p.State))
 		case p.State == catalog.StateOpen || p.State == catalog.StateCommitted:
@@ -98,6 +106,14 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 		return err
 	}
 	return unfinished
+}
+
+func (b *batch) hasExpiredFiles(ctx context.Context, p catalog.Package) (bool, error) {
+	if p.State != catalog.StateFailed {
+		return false, nil
+	}
+	status, err := Ask(ctx, &b.Servers, func(c *api.Client, ctx context.Context) (api.PackageStatus, error) { return c.Package(ctx, p.ID, 0) })
+	return status.FilesExpired, err
 }
 
 // packagesOfVersion lists the packages of a product version, and fails if there are none. Like the release check, it treats 1.0 and

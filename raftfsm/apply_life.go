@@ -41,7 +41,7 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	if s.head.Feature >= FeaturePins {
 		// No user has chosen a package that a rule deletes, so a release that is pinned later still includes it.
 		byRule := c.Rules != ""
-		r.StaysInRelease = r.State != catalog.StateFailed && (byRule || s.releaseOf(r).Includes(r.Package))
+		r.StaysInRelease = r.State != catalog.StateFailed && (byRule || s.isInRelease(r))
 		r.DeletedAt, r.Overdue = c.At, false
 	}
 	r.Previous, r.State, r.TrashedAt = r.State, catalog.StateTrashed, s.head.Clock

@@ -100,6 +100,9 @@ func Requires(c Command) int {
 		rules = c.NotifyRules != nil || c.IgnoredModules != nil || c.Retention != nil || c.PinTags != nil
 		access = c.Access != nil || c.URL != nil
 	case OpenPackage:
+		if c.Origin != nil && c.Origin.Commit != "" {
+			return FeatureFacts
+		}
 		if c.Origin != nil && c.Origin.JobName+c.Origin.Run != "" {
 			return FeatureReaders
 		}

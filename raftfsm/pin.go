@@ -67,7 +67,7 @@ func (c PinPackage) apply(s *state) (any, error) {
 // this one had the tag.
 func (s *state) unpin(r *schema.PackageRow) {
 	release := s.releaseOf(r)
-	isMember := release.Includes(r.Package)
+	isMember := s.isInRelease(r)
 	hasTag := s.head.Feature >= FeatureOwners && s.head.Settings.HasPinningTag(r.Package)
 	s.setPin(r, "", r.Unpinned || hasTag || isMember)
 	if isMember {
@@ -109,6 +109,11 @@ func (s *state) releaseOf(r *schema.PackageRow) catalog.PinnedRelease {
 		return catalog.PinnedRelease{}
 	}
 	return pins.VersionOf(r.Package).Load(s.tx, s.head.Settings)
+}
+
+func (s *state) isInRelease(r *schema.PackageRow) bool {
+	members := pins.Members{Release: s.releaseOf(r)}
+	return members.Includes(s.tx, r.Package)
 }
 
 // ownPin returns the pin for which the state machine rejects a deletion. Below FeaturePins, only the nodes check tags.

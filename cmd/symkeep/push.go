@@ -96,7 +96,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 						return api.Result{}, err
 					}
 				}
-				return agent.Push(withCheckout(cmd.Context(), job, cfg.Labels), cfg, list, r)
+				return agent.Push(withCheckout(cmd.Context(), job, cfg.Product, cfg.Labels), cfg, list, r)
 			})
 		},
 	}

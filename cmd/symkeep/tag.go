@@ -13,7 +13,7 @@ import (
 )
 
 // addGitTag labels a push with the Git tag of HEAD, unless a flag or the CI system has already set that label. It deliberately
-// infers no branch or commit, because existing retention rules would start to match them.
+// adds no label for the branch or commit, because existing retention rules would start to match them.
 func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push, lookup func(string) (string, bool)) {
 	_, hasTag := labels[catalog.LabelTag]
 	isPullRequest := labels[catalog.LabelChange] != "" || ci.IsPullRequest(getenv(lookup))
@@ -35,6 +35,14 @@ func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push
 		tag = tags[matching]
 	}
 	addJobLabels(labels, ci.Job{Tag: tag})
+}
+
+// addGitCommit reports the commit of HEAD for a push without a commit label. It is not a label, so it only keeps later builds out of a
+// pinned release.
+func addGitCommit(ctx context.Context, client *api.ClientInfo, product string, labels map[string]string) {
+	if _, hasCommit := labels[catalog.LabelCommit]; !hasCommit && strings.TrimSpace(product) != catalog.SystemProduct {
+		client.Commit, client.Repository = ci.Head(ctx)
+	}
 }
 
 // preferPinningTags returns the tags that pin a package in this cluster, or all tags if none does. A package stores only one

@@ -64,6 +64,8 @@ type Acceptances struct {
 	// These fields are set after patterns were accepted, so that users notice a pattern that matches nothing.
 	Matches []PatternMatches `json:"matches,omitempty"`
 	Checked []string         `json:"checked,omitempty"` // the most recently pushed versions, in which the matches were counted
+
+	Reach string `json:"reach,omitempty"` // after gaps were accepted: the versions to which that applies, as sentences
 }
 
 // PatternMatches counts the current gaps that a pattern matches. Each file counts once per platform, however many versions have its gap.

@@ -32,6 +32,7 @@ type ClientInfo struct {
 	Repository, Checkout string // as in catalog.Origin
 
 	JobName, Run string // as in catalog.Origin
+	Commit       string // as in catalog.Origin
 }
 
 // Header returns the value of HeaderClient: the fields as a query string in ASCII. It is empty if all fields
@@ -40,7 +41,7 @@ func (i ClientInfo) Header() string {
 	v := url.Values{}
 	i = i.clean()
 	for name, text := range map[string]string{"user": i.User, "host": i.Host, "job": i.Job, "repository": i.Repository, "checkout": i.Checkout,
-		"job_name": i.JobName, "run": i.Run} {
+		"job_name": i.JobName, "run": i.Run, "commit": i.Commit} {
 		if text != "" {
 			v.Set(name, text)
 		}
@@ -60,12 +61,13 @@ func ParseClientInfo(header string) ClientInfo {
 	v, _ := url.ParseQuery(header) // returns the valid fields even after an error
 	pipeline, _ := strconv.ParseInt(v.Get("pipeline"), 10, 64)
 	return ClientInfo{User: v.Get("user"), Host: v.Get("host"), Job: v.Get("job"), Pipeline: pipeline,
-		Repository: v.Get("repository"), Checkout: v.Get("checkout"), JobName: v.Get("job_name"), Run: v.Get("run")}.clean()
+		Repository: v.Get("repository"), Checkout: v.Get("checkout"), JobName: v.Get("job_name"), Run: v.Get("run"), Commit: v.Get("commit")}.clean()
 }
 
 func (i ClientInfo) clean() ClientInfo {
 	return ClientInfo{User: cleanName(i.User), Host: cleanName(i.Host), Job: cleanJob(i.Job), Pipeline: max(i.Pipeline, 0),
-		Repository: cleanJob(i.Repository), Checkout: cleanName(i.Checkout), JobName: cleanName(i.JobName), Run: cleanName(i.Run)}
+		Repository: cleanJob(i.Repository), Checkout: cleanName(i.Checkout), JobName: cleanName(i.JobName), Run: cleanName(i.Run),
+		Commit: cleanName(i.Commit)}
 }
 
 // cleanName returns a text as one line of at most maxClientName bytes.

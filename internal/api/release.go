@@ -27,6 +27,9 @@ type ReleaseRequest struct {
 	Ignore   []string       `json:"ignore,omitempty"`   // patterns for a platform, a file name, a folder, PLATFORM/NAME or a package id
 	Shipped  []catalog.File `json:"shipped,omitempty"`  // files that will be shipped, as the client has validated them
 
+	// Commit is what the caller has checked out. If it is a commit of the pinned release, the shipped files must be the release's own.
+	Commit string `json:"commit,omitempty"`
+
 	NoFetch bool `json:"no_fetch,omitempty"` // count only those files of upstreams that the cluster has cached
 }
 
@@ -49,16 +52,33 @@ type Release struct {
 	Pinned   []catalog.PackageID `json:"pinned,omitempty"`
 	Unpinned []catalog.PackageID `json:"unpinned,omitempty"`
 
+	PinnedRelease bool `json:"pinned_release,omitempty"` // the version is pinned as a whole, so only its members count
+
+	// OtherBuild is set if the shipped files are from this package, which the pinned release leaves out. The result is then about the
+	// version as if it had no pin.
+	OtherBuild catalog.PackageID `json:"other_build,omitempty"`
+
+	Attention // only for a request without Previous, Ignore and Shipped
+
 	Dependencies []ReleaseDependency `json:"dependencies,omitempty"` // other builds that provide symbols of the shipped files
 
 	Packages     []catalog.Package `json:"packages,omitempty"`      // the 50 newest, with their platforms
 	MorePackages bool              `json:"more_packages,omitempty"` // there are older ones
 }
 
+// Attention says whether somebody has to act on the gaps of a version. Neither field is set for a pull request, a topic branch, or a
+// build that a later one has superseded, once their jobs have ended.
+type Attention struct {
+	NeedsAction bool `json:"needs_action"`          // it is shown in red
+	InProgress  bool `json:"in_progress,omitempty"` // its other jobs may still close the gaps
+}
+
 // ReleasePins says how much of a version is protected from deletion.
 type ReleasePins struct {
 	Good   int `json:"good"`   // packages with the verdict good
 	Pinned int `json:"pinned"` // good packages that are pinned, manually or by their tag
+
+	Release bool `json:"release,omitempty"` // as Release.PinnedRelease
 }
 
 // CountPins counts the good packages of a version.
@@ -90,6 +110,8 @@ type ReleaseGap struct {
 	After    string `json:"after,omitempty"`    // the last version that had the program or its lines
 	Accepted string `json:"accepted,omitempty"` // who has accepted the gap, when and why; Ignored is set too
 	Folder   string `json:"folder,omitempty"`   // of Files inside their archive; set if programs with the same names have no gap
+
+	Awaited bool `json:"awaited,omitempty"` // another job of the build may still close the gap
 
 	Paths []string `json:"paths,omitempty"` // full paths of Files, if the gap can be accepted; several may share a file name
 }
@@ -146,11 +168,19 @@ type ReleaseSummary struct {
 	Platforms []ReleasePlatform `json:"platforms,omitempty"`
 
 	Pins *ReleasePins `json:"pins,omitempty"` // older servers don't report pins
+
+	Branch      string `json:"branch,omitempty"`       // of its newest package
+	PullRequest string `json:"pull_request,omitempty"` // the same
+
+	// Package is set if the row is not about the pinned release, but about a later build of main with its version.
+	Package catalog.PackageID `json:"package,omitempty"`
+
+	Attention
 }
 
 // SetResult fills in the result of the version's check.
 func (s *ReleaseSummary) SetResult(r Release) {
-	s.Checked, s.Gaps, s.Platforms = true, len(r.Gaps), r.Platforms
+	s.Checked, s.Gaps, s.Platforms, s.Attention = true, len(r.Gaps), r.Platforms, r.Attention
 	for _, g := range r.Gaps {
 		if g.New && g.Kind != GapUnfinished {
 			s.NewGaps++
@@ -158,13 +188,19 @@ func (s *ReleaseSummary) SetResult(r Release) {
 	}
 }
 
-// UnfixedFailures answers GET /api/v1/releases/failures. It has the failed and stuck packages of the last 14 days that no later push
-// has fixed, the newest first.
+// UnfixedFailures answers GET /api/v1/releases/failures. It has the failed and stuck packages that no later push has fixed, the newest
+// first: all those of pinned releases, and the recent ones of other builds.
 type UnfixedFailures struct {
-	Packages []catalog.Package `json:"packages"`       // at most 20, with their platforms
-	More     bool              `json:"more,omitempty"` // there are older ones
+	Packages []Failed `json:"packages"`       // at most 20, with their platforms
+	More     bool     `json:"more,omitempty"` // there are older ones
 
-	Releases []ReleaseSummary `json:"releases,omitempty"` // the latest versions and recent pinned releases that have new gaps
+	Releases []ReleaseSummary `json:"releases,omitempty"` // pinned releases and the newest builds, if they have gaps
+}
+
+// A Failed package is an entry of UnfixedFailures.
+type Failed struct {
+	catalog.Package
+	NeedsAction bool `json:"needs_action"` // as in Attention
 }
 
 // CheckRelease checks a version.

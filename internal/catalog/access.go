@@ -227,6 +227,10 @@ type Origin struct {
 	// JobName is the same in each run of a CI job. Run names one attempt of a workflow, if its jobs may share a name. Since feature level 14.
 	JobName string `json:"job_name,omitempty"`
 	Run     string `json:"run,omitempty"`
+
+	// Commit is HEAD of the Git checkout from which a package without LabelCommit was pushed; since feature level 18. The checkout
+	// may have nothing to do with the build, so only PinnedRelease uses it.
+	Commit string `json:"commit,omitempty"`
 }
 
 // String is the origin for people, such as "nightly (token 3fa90c11d2e4), builder@build7, https://ci/job/7". It is
@@ -276,7 +280,7 @@ func (o Origin) Who() string {
 func (o Origin) Validate() error {
 	for _, t := range []struct{ what, text string }{
 		{"token", o.Token}, {"label", o.Label}, {"address", o.Addr}, {"user", o.User}, {"host", o.Host}, {"job", o.Job},
-		{"repository", o.Repository}, {"checkout", o.Checkout}, {"job name", o.JobName}, {"run", o.Run},
+		{"repository", o.Repository}, {"checkout", o.Checkout}, {"job name", o.JobName}, {"run", o.Run}, {"commit", o.Commit},
 	} {
 		if err := CheckText("origin: "+t.what, t.text, MaxText); err != nil {
 			return err

@@ -89,7 +89,7 @@ const (
 // at them.
 func (f Finding) StoredAt(level int) Finding {
 	if level < levelOfFacts {
-		f.Facts = FindingFacts{}
+		f.Facts, f.MissingSources = FindingFacts{}, ""
 	}
 	if level < levelOfLinks {
 		f.Links = FindingLinks{}

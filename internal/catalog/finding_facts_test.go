@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"fmt"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -43,6 +44,29 @@ func FuzzMessageParts(f *testing.F) {
 		found.Message = parts.Message()
 		if again := found.Parts(name); again.Message() != found.Message {
 			t.Errorf("parts of %q = %+v, then %+v", message, parts, again)
+		}
+	})
+}
+
+func TestMissingSourcesAreBounded(t *testing.T) {
+	set := catalog.MissingSourceSet{}
+	set.Add(7, "/a.c")
+	for i := range 5000 {
+		set.Add(3, fmt.Sprint("/vendor/", i))
+	}
+	encoded := set.Encode()
+	got := encoded.Decode()
+	if many, listed := got[3]; len(encoded) > 100 || !listed || len(many) != 0 || !got[7][catalog.HashSource("/a.c").Short()] {
+		t.Errorf("%d bytes decode as %v", len(encoded), got)
+	}
+}
+
+func FuzzMissingSources(f *testing.F) {
+	f.Add(string(catalog.MissingSourceSet{1: {2: true}, 5: {}}.Encode()))
+	f.Fuzz(func(t *testing.T, text string) {
+		set := catalog.MissingSources(text).Decode()
+		if again := set.Encode().Decode(); set != nil && again != nil && len(again) != len(set) {
+			t.Errorf("%v decodes as %v", set, again)
 		}
 	})
 }

@@ -3,6 +3,8 @@ package catalog
 import (
 	"maps"
 	"slices"
+
+	"symkeep/internal/sys/lazyre"
 )
 
 // Labels that push sets in a CI job or a Git checkout.
@@ -49,6 +51,34 @@ func (p Package) BuildLabels() map[string]string {
 	labels := maps.Clone(p.Labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool { return slices.Contains(automaticLabels, name) })
 	return labels
+}
+
+// LabelIgnore has patterns for gaps that the release check ignores in the package's version, with commas between them.
+const LabelIgnore = "release-ignore"
+
+// serialLabel matches NAME=VALUE if it counts runs or machines, or has a long number, a hash or a date. os=debian-12 and jdk=17 do not match.
+var serialLabel = lazyre.New(`(?i)(^|[-_.])(run|build|pipeline|attempt|ci|date|time|rev|revision|changelist|agent|runner|host|(build|run|job)?(id|no|number))=.*\d|` +
+	`^job=\d+$|=.*(\d{5}|[0-9a-f]{7}|\d{4}-\d\d|[#/=]\d+/?$)`)
+
+// JobLabels returns the labels that tell the jobs of a build apart. It omits numbers and IDs, which differ if a job is repeated. The
+// state machine depends on the result.
+func (p Package) JobLabels() map[string]string {
+	labels := p.BuildLabels()
+	maps.DeleteFunc(labels, func(name, value string) bool {
+		namesPlatform := name == "os" || name == "platform" || name == "target"
+		return name == LabelIgnore || (!namesPlatform && serialLabel().MatchString(name+"="+value))
+	})
+	return labels
+}
+
+// MayBeSameJob reports whether no label has different values in two results of JobLabels.
+func MayBeSameJob(a, b map[string]string) bool {
+	for name, value := range a {
+		if other, ok := b[name]; ok && other != value {
+			return false
+		}
+	}
+	return true
 }
 
 // SameBuild reports whether p and o have the same BuildLabels.

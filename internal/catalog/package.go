@@ -174,6 +174,8 @@ type Package struct {
 	Platforms []string `json:"platforms,omitempty"`
 	// PinKind says what Pin describes. Only answers of the API have it: read it with KindOfPin.
 	PinKind PinKind `json:"pin_kind,omitempty"`
+	// LeftOut says why the package is not part of its version's pinned release, if there is one. Only answers of the API have it.
+	LeftOut Exclusion `json:"left_out,omitempty"`
 
 	Pin      string      `json:"pin,omitempty"`      // who pinned the package, and why; since feature level 7. API responses also include the pin of its tag or release
 	Unpinned bool        `json:"unpinned,omitempty"` // a user lifted the pin of its tag or release; since feature level 8

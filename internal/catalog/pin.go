@@ -62,6 +62,11 @@ func (s Settings) PinPatterns() []string {
 	return s.PinTags
 }
 
+// PinsSameTags reports whether the same packages have a pinning tag under both settings.
+func (s Settings) PinsSameTags(o Settings) bool {
+	return slices.Equal(s.PinPatterns(), o.PinPatterns()) && slices.Equal(s.FormerPinTags, o.FormerPinTags)
+}
+
 func matchesTag(pattern, tag string) bool {
 	return tag != "" && MatchPattern(strings.TrimSpace(pattern), tag) // older versions stored the blank after a comma
 }

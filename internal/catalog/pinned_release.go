@@ -8,7 +8,7 @@ import (
 // LargeRelease is the number of packages above which a release probably has a version number that never changes.
 const LargeRelease = 50
 
-// A PinnedRelease is a version that a Git tag or a user has pinned. It decides which packages of that version it includes. The
+// A PinnedRelease is a version that a Git tag or a user has pinned. It decides which packages of that version are its members. The
 // zero value is a version that is not pinned.
 //
 // The state machine depends on these results, so changing them requires a new feature level.
@@ -26,18 +26,19 @@ type PinnedCommit struct {
 	URL         string `json:"url,omitempty"`  // Origin.Repository
 	Commit      string `json:"commit,omitempty"`
 	PullRequest bool   `json:"pull_request,omitempty"`
+	Inferred    bool   `json:"inferred,omitempty"` // Commit is Origin.Commit; since feature level 18
 }
 
 // An Exclusion is the reason why a package is not part of a pinned release.
-type Exclusion int
+type Exclusion string
 
-// Values of Exclusion.
+// Values of Exclusion. They appear in JSON.
 const (
-	NotExcluded Exclusion = iota
-	ExcludedNoRelease
-	ExcludedRemoved // unpinned, deleted or expired
-	ExcludedPullRequest
-	ExcludedOtherCommit
+	NotExcluded         Exclusion = ""
+	ExcludedNoRelease   Exclusion = "no-release"
+	ExcludedRemoved     Exclusion = "removed" // unpinned, deleted or expired
+	ExcludedPullRequest Exclusion = "pull-request"
+	ExcludedOtherCommit Exclusion = "other-commit"
 )
 
 // IsPullRequest reports whether the package was built for a pull request.
@@ -74,12 +75,13 @@ func (r PinnedRelease) PinsOnlyPullRequests() bool {
 	return len(r.Commits) == 0 || r.Commits[0].PullRequest
 }
 
-// Includes reports whether a package of the version is part of the release.
-func (r PinnedRelease) Includes(p Package) bool { return r.ExclusionOf(p) == NotExcluded }
-
 // ExclusionOf returns why a package of the version is not part of the release.
-func (r PinnedRelease) ExclusionOf(p Package) Exclusion {
+//
+// An inferred commit is weak evidence, because a release may be built from several checkouts. It excludes a package only if isRebuilt
+// reports that the release has its own build of each binary in it.
+func (r PinnedRelease) ExclusionOf(p Package, isRebuilt func() bool) Exclusion {
 	exists := p.State.Live() || (p.State == StateTrashed && p.StaysInRelease)
+	differs, isCertain := r.compareCommit(commitOf(p))
 	switch {
 	case !r.IsPinned():
 		return ExcludedNoRelease
@@ -87,35 +89,61 @@ func (r PinnedRelease) ExclusionOf(p Package) Exclusion {
 		return ExcludedRemoved
 	case p.IsPullRequest() && !r.OnlyPullRequests:
 		return ExcludedPullRequest
-	case r.contradicts(commitOf(p)):
+	case differs && (isCertain || isRebuilt()):
 		return ExcludedOtherCommit
 	}
 	return NotExcluded
 }
 
-// contradicts reports whether commits of c's repository are pinned, and c is none of them.
-func (r PinnedRelease) contradicts(c PinnedCommit) bool {
-	differs := false
+// IsOwnBuild reports whether nothing suggests that a package was built for something other than the release.
+func (r PinnedRelease) IsOwnBuild(p Package) bool {
+	differs, _ := r.compareCommit(commitOf(p))
+	return !differs && (!p.IsPullRequest() || r.OnlyPullRequests)
+}
+
+// HasCommit reports whether a commit is one of the pinned ones.
+func (r PinnedRelease) HasCommit(commit string) bool {
+	commit = foldName(commit)
+	return commit != "" && slices.ContainsFunc(r.Commits, func(c PinnedCommit) bool { return c.Commit != "" && c.mayBe(commit) })
+}
+
+// compareCommit reports whether commits of c's repository are pinned, and c is none of them. That is certain if c and one of those
+// commits were not inferred.
+func (r PinnedRelease) compareCommit(c PinnedCommit) (differs, isCertain bool) {
 	for _, pinned := range r.Commits {
 		if pinned.Commit == "" || !pinned.sameRepository(c) {
 			continue
 		}
-		if strings.HasPrefix(pinned.Commit, c.Commit) || strings.HasPrefix(c.Commit, pinned.Commit) {
-			return false // either hash may be abbreviated, and an unknown commit contradicts none
+		if pinned.mayBe(c.Commit) {
+			return false, false
 		}
 		differs = true
+		isCertain = isCertain || (!pinned.Inferred && !c.Inferred)
 	}
-	return differs
+	return differs, isCertain
 }
 
+// mayBe compares two hashes. Either may be abbreviated, and an unknown commit contradicts none.
+func (c PinnedCommit) mayBe(commit string) bool {
+	return strings.HasPrefix(c.Commit, commit) || strings.HasPrefix(commit, c.Commit)
+}
+
+// Commit returns the commit that a package was built from, even if it was only inferred. It is empty if it is unknown.
+func (p Package) Commit() string { return commitOf(p).Commit }
+
 func commitOf(p Package) PinnedCommit {
-	fold := func(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
-	c := PinnedCommit{Repo: fold(p.Labels[LabelRepo]), Commit: fold(p.Labels[LabelCommit]), PullRequest: p.IsPullRequest()}
-	if p.Origin != nil {
-		c.URL = fold(p.Origin.Repository)
+	c := PinnedCommit{Repo: foldName(p.Labels[LabelRepo]), Commit: foldName(p.Labels[LabelCommit]), PullRequest: p.IsPullRequest()}
+	if p.Origin == nil {
+		return c
+	}
+	c.URL = foldName(p.Origin.Repository)
+	if c.Commit == "" && p.Origin.Commit != "" {
+		c.Commit, c.Inferred = foldName(p.Origin.Commit), true
 	}
 	return c
 }
+
+func foldName(text string) string { return strings.ToLower(strings.TrimSpace(text)) }
 
 // sameRepository compares the names if both pushes have one, and otherwise the addresses. Two pushes that name no repository
 // are assumed to share one.

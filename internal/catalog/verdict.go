@@ -35,6 +35,8 @@ type Finding struct {
 
 	Links FindingLinks `json:"links,omitzero"`
 	Facts FindingFacts `json:"facts,omitzero"`
+
+	MissingSources MissingSources `json:"missing_sources,omitempty"` // only for CodeNoSource; since feature level 18
 }
 
 // Label is the code, and what a policy did: "PDB-FASTLINK (allowed)".

@@ -29,9 +29,6 @@ func (s *Notification) chat() string {
 // chatLines returns the title, and the reason if the package is not good.
 func (s *Notification) chatLines() []string {
 	title := s.title()
-	if platforms := s.platforms(); platforms != "" {
-		title += " for " + platforms
-	}
 	switch s.Outcome {
 	case catalog.OutcomeFailed:
 		return []string{title, s.codes(catalog.Error)}

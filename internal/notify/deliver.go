@@ -157,7 +157,11 @@ func (w *Worker) mark(ctx context.Context, m Mark) {
 
 func (w *Worker) notification(ctx context.Context, j job) (*Notification, error) {
 	j.pkg.Platforms, _ = w.Outbox.Platforms(ctx, j.pkg) // the message is useful without them
-	return NewNotification(j.pkg, w.files(ctx, j.pkg.ID), w.cluster(ctx), j.notice, j.outcome)
+	s, err := NewNotification(j.pkg, w.files(ctx, j.pkg.ID), w.cluster(ctx), j.notice, j.outcome)
+	if err == nil && (j.outcome == catalog.OutcomeFailed || j.outcome == catalog.OutcomeStuck) {
+		s.NeedsAction, err = w.Outbox.FailureNeedsAction(ctx, j.pkg)
+	}
+	return s, err
 }
 
 func (w *Worker) cluster(ctx context.Context) Cluster {

@@ -49,6 +49,8 @@ type Notification struct {
 	Cluster Cluster
 	Test    bool // the message is a test
 
+	NeedsAction bool // as in api.Attention
+
 	invented bool             // the package of the test does not exist
 	found    *render.Findings // errors and warnings
 	listed   []causes.Cause   // the most important ones
@@ -119,11 +121,14 @@ func (s *Notification) id() string {
 	return fmt.Sprintf("%d.%s@%s", s.Notice.Seq, s.Package.ID, s.Cluster.ID)
 }
 
-// title returns one line with outcome, product and version.
+// title returns one line with outcome, product, version and platform.
 func (s *Notification) title() string {
 	t := fmt.Sprintf("%s: %s %s", s.Outcome, render.Clip(oneLine(s.Package.Product), maxSubjectText), render.Clip(oneLine(s.Package.Version), maxSubjectText))
 	if s.Outcome == catalog.OutcomeFailed {
 		t += fmt.Sprintf(" (%s)", render.Count(s.Package.Errors, "error"))
+	}
+	if platforms := s.platforms(); platforms != "" {
+		t += " for " + platforms
 	}
 	if s.Test {
 		return "[test] " + t

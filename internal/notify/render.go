@@ -32,6 +32,9 @@ func (s *Notification) Mail() (Message, error) {
 
 func (s *Notification) content() content {
 	c := content{Title: s.title(), Color: outcomeColors[s.Outcome]}
+	if s.Outcome == catalog.OutcomeFailed && !s.NeedsAction {
+		c.Color = amber
+	}
 	if s.invented {
 		c.Meaning = "This is a test email. It does not refer to a real package."
 		c.Details = facts(fact{"Cluster", string(s.Cluster.ID)})

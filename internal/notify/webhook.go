@@ -47,6 +47,8 @@ type Event struct {
 	Test     bool              `json:"test,omitempty"` // sent by symkeep notify test
 
 	Platforms []string `json:"platforms,omitempty"` // such as "Linux arm64"
+
+	NeedsAction bool `json:"needs_action,omitempty"` // the package failed or is stuck, and belongs to a release or to the main branch
 }
 
 // An EventFinding is one finding in an Event.
@@ -70,7 +72,7 @@ func (s *Notification) Event() Event {
 	e := Event{
 		ID: s.id(), Text: s.chat(), Outcome: s.Outcome, Time: s.Notice.At.UTC(), Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels,
 		Files: p.Files, Errors: p.Errors, Warnings: p.Warnings, Infos: p.Infos, Findings: []EventFinding{}, URL: s.link(), Test: s.Test,
-		Platforms: p.Platforms,
+		Platforms: p.Platforms, NeedsAction: s.NeedsAction,
 	}
 	switch s.Outcome {
 	case catalog.OutcomeGood, catalog.OutcomeFixed:

@@ -35,6 +35,8 @@ type Outbox interface {
 	AnyLater(ctx context.Context, seq uint64, match func(catalog.Notice, catalog.Package) bool) (bool, error)
 	// FixesFailure reports whether the good package p replaces a failed one.
 	FixesFailure(ctx context.Context, p catalog.Package) (bool, error)
+	// FailureNeedsAction reports whether the failed or stuck package p belongs to a release or to the main branch.
+	FailureNeedsAction(ctx context.Context, p catalog.Package) (bool, error)
 	// Package returns a package; errors wrap catalog.ErrNotFound for a lost one.
 	Package(ctx context.Context, id catalog.PackageID) (catalog.Package, error)
 	// Platforms returns the value for catalog.Package.Platforms.

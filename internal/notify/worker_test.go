@@ -98,6 +98,10 @@ func (o *outbox) AnyLater(_ context.Context, seq uint64, match func(catalog.Noti
 	return slices.ContainsFunc(o.notices, func(n catalog.Notice) bool { return n.Seq > seq && match(n, o.packages[n.Package]) }), nil
 }
 
+func (o *outbox) FailureNeedsAction(_ context.Context, p catalog.Package) (bool, error) {
+	return !p.IsPullRequest(), nil
+}
+
 func (o *outbox) FixesFailure(_ context.Context, p catalog.Package) (bool, error) {
 	return o.failed[p.ID], nil
 }

@@ -38,7 +38,8 @@ type group struct {
 	files        int    // for findings about the package: number of findings
 	last         string // path of the last finding
 	named        []named
-	rank         int // of causes.Cause
+	waivable     []string // names of the files after the first one, if a waiver excuses the finding
+	rank         int      // of causes.Cause
 	consequences consequences
 }
 
@@ -88,6 +89,7 @@ func (a *Findings) addCause(c causes.Cause) {
 	}
 	g.files++
 	g.last = path
+	g.addWaivable(c)
 	if len(g.named) < maxNames {
 		parts := c.BriefParts(symid.BaseName(path))
 		if g.advice == "" && parts.Advice != "" {
@@ -96,6 +98,17 @@ func (a *Findings) addCause(c causes.Cause) {
 		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(parts.Text), maxFound)})
 	}
 }
+
+func (g *group) addWaivable(c causes.Cause) {
+	name := CleanLine(symid.BaseName(c.Path))
+	fits := len(g.waivable) < MaxAcceptedFiles && !strings.HasPrefix(name, "-")
+	if g.files > 1 && fits && validate.HasTrait(c.Code, validate.MissingLines|validate.Unserved) && !slices.Contains(g.waivable, name) {
+		g.waivable = append(g.waivable, name)
+	}
+}
+
+// fullAdvice returns the advice of the first finding, with a command that covers the files of all of them.
+func (g *group) fullAdvice() string { return extendAcceptCommand(g.advice, g.waivable) }
 
 // AddAll adds all findings about one file.
 func (a *Findings) AddAll(path string, findings []catalog.Finding) {
@@ -153,7 +166,7 @@ type Group struct {
 // Groups returns the findings by code: errors first, then those with the most files.
 func (a *Findings) Groups() (groups []Group) {
 	for _, g := range a.byImportance() {
-		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.advice, g.check.Advice), Consequences: g.consequences.text()}
+		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.fullAdvice(), g.check.Advice), Consequences: g.consequences.text()}
 		out.Summary, _, _ = strings.Cut(g.check.Summary, "; ")
 		for _, n := range g.named {
 			out.Found = append(out.Found, strings.TrimPrefix(n.path+": "+n.found, ": "))

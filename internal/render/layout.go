@@ -75,7 +75,7 @@ func newBlock(g *group) *block {
 		b.add(runs[0].text(0), short)
 		b.add("also "+list(g.otherNames(runs[0]), more), short)
 	}
-	b.add(g.advice, full, short)
+	b.add(g.fullAdvice(), full, short)
 	b.add(g.consequences.text(), full, short)
 	if name := g.named[0].path; name != "" && g.files > 1 {
 		title += ", such as " + name
@@ -83,7 +83,7 @@ func newBlock(g *group) *block {
 		title += ": " + name
 	}
 	if g.advice != "" {
-		title += ". " + g.advice
+		title += ". " + g.fullAdvice()
 	}
 	b.add(title, brief)
 	if len(b.forms[short]) >= len(b.forms[full]) {

@@ -16,7 +16,7 @@ import (
 func PlatformState(p api.ReleasePlatform) string {
 	var kinds []string
 	for _, kind := range p.Gaps {
-		kinds = append(kinds, GapName(kind))
+		kinds = append(kinds, PlatformGap(p, kind))
 	}
 	switch {
 	case len(kinds) > 0:
@@ -25,6 +25,22 @@ func PlatformState(p api.ReleasePlatform) string {
 		return "dropped"
 	}
 	return "complete"
+}
+
+// PlatformGap returns a kind of gap of a platform in words.
+func PlatformGap(p api.ReleasePlatform, kind api.GapKind) string {
+	if kind == api.GapNotPushed && p.Programs > 0 {
+		return "binaries missing"
+	}
+	return GapName(kind)
+}
+
+// Branch returns the branch or pull request of a version, or "".
+func Branch(s api.ReleaseSummary) string {
+	if s.PullRequest != "" {
+		return strings.TrimSpace(s.Branch + " #" + s.PullRequest)
+	}
+	return s.Branch
 }
 
 // GapName returns a kind of gap in words.
@@ -92,11 +108,11 @@ func PatternMatches(m api.PatternMatches, checked []string) string {
 
 // Pins returns "pinned", a text such as "1 of 3 pinned", or "" if no package is pinned.
 func Pins(p api.ReleasePins) string {
-	switch p.Pinned {
-	case 0:
-		return ""
-	case p.Good:
+	switch {
+	case p.Release, p.Pinned > 0 && p.Pinned == p.Good:
 		return "pinned"
+	case p.Pinned == 0:
+		return ""
 	}
 	return OutOf(p.Pinned, p.Good) + " pinned"
 }

@@ -206,7 +206,7 @@ func checkSources(p *pkg) error {
 	if len(stored) == 0 && !p.sources {
 		return nil
 	}
-	named, missing := map[string]bool{}, &Names{}
+	named, missing, missingByFile := map[string]bool{}, &Names{}, catalog.MissingSourceSet{}
 	byBuild := map[symid.BuildID]*subject{}
 	factsOf(p, func(s *subject, f *elfFacts) {
 		if f.dwarf && f.build != "" {
@@ -232,6 +232,7 @@ func checkSources(p *pkg) error {
 			if stored[f.Path] == nil {
 				if !isPDB(s.Format) && !f.Toolchain && !s.BuildSystem { // debuggers on Windows do not ask for sources
 					missing.Add(f.Path)
+					missingByFile.Add(s.No, f.Path)
 				}
 				return
 			}
@@ -250,6 +251,7 @@ func checkSources(p *pkg) error {
 	}
 	if n := missing.Len(); n > 0 {
 		p.add("GEN-NOSOURCE", "%d of the %d source files referenced by the debug info are not in the package, such as %s", n, n+len(named), missing)
+		p.found[len(p.found)-1].MissingSources = missingByFile.Encode()
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (u *UI) overview(r request) (*Page, error) {
 	case f == nil:
 		v.Checking = true
 	default:
-		v.Attention.Failures = *f
+		v.Attention.addBuilds(*f)
 	}
 	if mail, err := u.api.Mail(r.Context()); err != nil {
 		v.Attention.addUnknown("the alarm recipients", err)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 )
 
@@ -17,7 +16,8 @@ const attentionRows = 5
 type attention struct {
 	Problems    []string // of the cluster
 	Backup      backupView
-	Failures    api.UnfixedFailures
+	Failures    api.UnfixedFailures // those that need action
+	OtherBuilds api.UnfixedFailures // the rest, which is shown below
 	Misses      []ownMiss
 	MoreMisses  bool
 	NoRecipient bool     // of alarms
@@ -39,12 +39,12 @@ func (a attention) Any() bool {
 }
 
 // NewFailures returns the failures that the page shows at once.
-func (a attention) NewFailures() []catalog.Package {
+func (a attention) NewFailures() []api.Failed {
 	return a.Failures.Packages[:min(len(a.Failures.Packages), attentionRows)]
 }
 
 // OlderFailures returns the other failures.
-func (a attention) OlderFailures() []catalog.Package {
+func (a attention) OlderFailures() []api.Failed {
 	return a.Failures.Packages[len(a.NewFailures()):]
 }
 
@@ -57,6 +57,20 @@ func (a attention) NewReleases() []api.ReleaseSummary {
 func (a attention) OlderReleases() []api.ReleaseSummary {
 	return a.Failures.Releases[len(a.NewReleases()):]
 }
+
+func (a *attention) addBuilds(all api.UnfixedFailures) {
+	list := map[bool]*api.UnfixedFailures{true: &a.Failures, false: &a.OtherBuilds}
+	for _, p := range all.Packages {
+		list[p.NeedsAction].Packages = append(list[p.NeedsAction].Packages, p)
+	}
+	for _, r := range all.Releases {
+		list[r.NeedsAction].Releases = append(list[r.NeedsAction].Releases, r)
+	}
+	a.Failures.More = all.More && len(a.OtherBuilds.Packages) == 0
+}
+
+// OtherCount returns the number of entries in OtherBuilds.
+func (a attention) OtherCount() int { return len(a.OtherBuilds.Packages) + len(a.OtherBuilds.Releases) }
 
 func (a *attention) addCluster(st api.ClusterStatus) {
 	a.Problems, a.Backup = slices.Concat(st.Reasons, otherAlarms(st)), newBackupView(st)

@@ -20,16 +20,18 @@ func wellAPI() *fakeAPI {
 
 func TestAttention(t *testing.T) {
 	wantPage(t, wellAPI().visit("GET", Root), 200, "Nothing needs attention", "backup to a directory was saved 1h", "!Needs attention")
-	failed := catalog.Package{ID: pageID, Product: "shop", Version: evil, State: catalog.StateFailed, Platforms: []string{"windows-x64"}}
+	failed := api.Failed{NeedsAction: true}
+	failed.Package = catalog.Package{ID: pageID, Product: "shop", Version: evil, State: catalog.StateFailed, Platforms: []string{"windows-x64"}}
+	incomplete := api.ReleaseSummary{Product: "shop", Version: "2", Gaps: 3, Attention: api.Attention{NeedsAction: true}}
 	for _, tt := range []struct {
 		route  string
 		answer any
 		want   []string
 	}{
-		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]catalog.Package{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "2 more"}},
+		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]api.Failed{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "2 more"}},
 		{"releases/failures", &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeUnavailable, Message: "no leader"}, []string{"cannot list the failed packages"}},
 		{"missing", api.MissingSymbols{Missing: []api.MissingSymbol{{Module: "pay.pdb", Own: true, Count: 3}, {Module: "ntdll.pdb"}}}, []string{"pay.pdb", "3 requests", "!ntdll"}},
-		{"releases/failures", api.UnfixedFailures{Releases: []api.ReleaseSummary{{Product: "shop", Version: "2", NewGaps: 3}}}, []string{"shop 2", "3 new gaps"}},
+		{"releases/failures", api.UnfixedFailures{Releases: []api.ReleaseSummary{incomplete}}, []string{"shop 2", "3 gaps"}},
 		{"cluster/mail", api.ClusterMail{}, []string{"Set a recipient"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Healthy: true}, []string{"No backup has been recorded"}},
 		{"cluster", api.ClusterStatus{ClusterID: "c", Reasons: []string{"node b is dead"}}, []string{"Node b is dead", "!is healthy"}},
@@ -40,6 +42,15 @@ func TestAttention(t *testing.T) {
 		f.answers["GET /api/v1/"+tt.route] = tt.answer
 		wantPage(t, f.visit("GET", Root), 200, slices.Concat([]string{"Needs attention"}, tt.want, []string{"Latest packages", "!Nothing needs"})...)
 	}
+}
+
+func TestOtherBuildsNeedNoAttention(t *testing.T) {
+	f := wellAPI()
+	f.answers["GET /api/v1/releases/failures"] = api.UnfixedFailures{
+		Packages: []api.Failed{{Package: catalog.Package{ID: pageID, Product: "shop", Version: "8", State: catalog.StateFailed}}},
+		Releases: []api.ReleaseSummary{{Product: "shop", Version: "9", Gaps: 1, Attention: api.Attention{InProgress: true}}},
+	}
+	wantPage(t, f.visit("GET", Root), 200, "Nothing needs attention", "2 other builds", "shop 9", "is in progress", "shop 8", "!Needs attention")
 }
 
 func TestBucketOnPages(t *testing.T) {

@@ -37,6 +37,9 @@ func (v releaseView) WithLines() string {
 	return render.OutOf(lines, all)
 }
 
+// GapMark returns the color for the gaps of the version.
+func (v releaseView) GapMark() string { return gapMark(v.Attention) }
+
 // IsDeleted reports whether a compared version is deleted, so that it may have no page.
 func (v releaseView) IsDeleted(version string) bool {
 	return slices.Contains(v.ComparedDeleted, version)
@@ -48,6 +51,7 @@ type gapView struct {
 	Accept *acceptForm
 	Name   string // of its kind
 	More   int    // files that are not listed
+	Mark   string // its color; empty for a note
 }
 
 // Bounds of the page of a version.
@@ -107,7 +111,7 @@ func (v *releaseView) gapViews(gaps []api.ReleaseGap) (views []gapView, more int
 	for _, e := range entries[:min(len(entries), maxGapCards)] {
 		g := gapView{GapEntry: e, Name: render.GapName(e.Kind), More: max(0, len(e.Files)-maxGapFiles)}
 		if e.Next != "" {
-			g.Accept = v.acceptForm(e.Gaps)
+			g.Accept, g.Mark = v.acceptForm(e.Gaps), v.GapMark()
 		}
 		g.Files, g.New = e.Files[:len(e.Files)-g.More], e.New && len(v.Compared) > 0
 		views = append(views, g)
@@ -126,7 +130,7 @@ func platformTable(r api.Release) *Table {
 			lines.Text, sources.Text = render.OutOf(p.Lines, p.Programs), render.OutOf(p.Sources, p.Programs)
 		}
 		if len(p.Gaps) > 0 {
-			state.Mark = "bad"
+			state.Mark = gapMark(r.Attention)
 		}
 		if len(r.Compared) > 0 {
 			before = number(p.Expected)

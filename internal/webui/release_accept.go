@@ -51,6 +51,9 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	}
 	stored, err := u.api.AcceptGaps(r.Context(), q)
 	o.Text = "Saved " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
+	if stored.Reach != "" {
+		o.Text += " " + stored.Reach
+	}
 	for _, m := range stored.Matches {
 		o.Text += " " + render.PatternMatches(m, stored.Checked)
 	}

@@ -10,7 +10,11 @@ import (
 )
 
 // Pin describes how much of the version is pinned. It is empty if nothing is.
-func (v releaseView) Pin() string { return render.Pins(api.CountPins(v.Pinned, v.Unpinned)) }
+func (v releaseView) Pin() string {
+	pins := api.CountPins(v.Pinned, v.Unpinned)
+	pins.Release = v.PinnedRelease
+	return render.Pins(pins)
+}
 
 // pinRelease pins a version as a release, and then its good packages. An older cluster supports only the latter.
 func (u *UI) pinRelease(r request) (outcome, error) {

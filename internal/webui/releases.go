@@ -44,9 +44,9 @@ func (u *UI) releases(r request) (*Page, error) {
 	}
 	v := releasesView{ReleasesQuery: q, Noun: "version", Total: list.Total}
 	t := &Table{ID: "releases", Caption: "Versions", Untitled: true, Minor: []string{"Packages", "Versions"},
-		Columns: []string{"Version", "State", "Platforms", "Packages", "Pushed"}}
+		Columns: []string{"Version", "Branch", "State", "Platforms", "Packages", "Pushed"}}
 	if q.Product == "" {
-		v.Noun, t.Caption, t.Columns = "product", "Products", []string{"Product", "Version", "State", "Platforms", "Versions", "Pushed"}
+		v.Noun, t.Caption, t.Columns = "product", "Products", []string{"Product", "Version", "Branch", "State", "Platforms", "Versions", "Pushed"}
 	}
 	t.Empty = "No matching " + v.Noun + "s."
 	if q == (api.ReleasesQuery{}) {
@@ -72,8 +72,10 @@ func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
 		state = Cell{Text: "deleted", Mark: "quiet"}
 	case !s.Checked:
 		state = Cell{Text: "click to check", Mark: "quiet", Link: link, Unknown: true}
+	case s.InProgress:
+		state = Cell{Text: "in progress", Mark: gapMark(s.Attention), Link: link}
 	case s.Gaps > 0:
-		state = Cell{Text: render.Count(s.Gaps, "gap"), Mark: "bad", Link: link}
+		state = Cell{Text: render.Count(s.Gaps, "gap"), Mark: gapMark(s.Attention), Link: link}
 	}
 	if s.Pins != nil {
 		state.Badge = render.Pins(*s.Pins)
@@ -83,12 +85,23 @@ func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
 	for _, p := range s.Platforms {
 		tag := Cell{Text: p.Platform, Mark: "quiet"}
 		if len(p.Gaps) > 0 {
-			tag = Cell{Text: p.Platform + ": " + render.GapName(p.Gaps[0]), Mark: "bad"}
+			tag = Cell{Text: p.Platform + ": " + render.PlatformGap(p, p.Gaps[0]), Mark: gapMark(s.Attention)}
 		} else if p.Programs == 0 {
 			continue
 		}
 		platforms.Tags, names = append(platforms.Tags, tag), append(names, tag.Text)
 	}
 	platforms.Data = strings.Join(names, ", ")
-	return append(row, text(s.Version).withLink(link), state, platforms, number(count), stamp(s.PushedAt))
+	return append(row, text(s.Version).withLink(link), text(render.Branch(s)), state, platforms, number(count), stamp(s.PushedAt))
+}
+
+// gapMark returns the color for the gaps of a version.
+func gapMark(a api.Attention) string {
+	switch {
+	case a.NeedsAction:
+		return "bad"
+	case a.InProgress:
+		return "info"
+	}
+	return "warn"
 }

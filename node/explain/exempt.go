@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ func (f *finder) noteExemption(ctx context.Context, q *question) (err error) {
 	nearest := slices.IndexFunc(q.out.Near, func(m api.NearMiss) bool { return m.Product != catalog.SystemProduct })
 	files, err := f.fsm.LookupAll(q.nearKeys[max(nearest, 0)].Index(), 1)
 	if err == nil && len(files) > 0 {
+		q.nearName = files[0].Name
 		q.out.Exempt, err = f.exemptionOf(ctx, files[0])
 	}
 	return err
@@ -95,7 +97,8 @@ func (q *question) adviseOnLoneBinary() {
 	}
 	switch q.out.Exempt {
 	case catalog.NotExempt:
-		q.out.Next += fmt.Sprintf("; for a third-party binary, run `symkeep release accept %s FILE`", commandWord(binary.Product, "PRODUCT"))
+		q.out.Next += fmt.Sprintf("; for a third-party binary, run `symkeep release accept %s %s`",
+			commandWord(binary.Product, "PRODUCT"), commandWord(cmp.Or(q.nearName, "FILE"), "FILE"))
 	case catalog.ExemptWaiver:
 		q.out.Next = "no action is needed, because the product has accepted this gap"
 	default:

@@ -156,6 +156,7 @@ type question struct {
 	cached  *upstream.File // of api.AnswerUpstream
 
 	nearKeys       []symid.Key  // the key of each entry in out.Near
+	nearName       string       // of the most similar file
 	foundAnswers   []api.Answer // the answer that follows from each file of out.Found
 	waitingAnswers []api.Answer // the answer that follows from each file of out.Waiting
 }

@@ -203,8 +203,8 @@ func (s *shelf) commitImage(name string, record symfiletest.CodeView) symid.Key 
 	token := s.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
 	findings := report.Files[0].Findings
 	report.Files[0].Findings = nil
-	for i := range findings { // as a validator does below raftfsm.FeaturePins
-		findings[i].Links = catalog.FindingLinks{}
+	for i, f := range findings {
+		findings[i] = f.StoredAt(s.FSM.FeatureLevel())
 	}
 	s.Apply(raftfsm.AddKeys{Package: id, Token: token, Reports: report.Files})
 	s.Apply(raftfsm.AddFindings{Package: id, Token: token, Findings: findings})

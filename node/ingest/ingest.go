@@ -145,6 +145,9 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 	if g.fsm.FeatureLevel() < raftfsm.FeatureReaders {
 		o.JobName, o.Run = "", ""
 	}
+	if g.fsm.FeatureLevel() < raftfsm.FeatureFacts {
+		o.Commit = ""
+	}
 	if o == (catalog.Origin{}) || g.fsm.FeatureLevel() < raftfsm.FeatureAccess {
 		return nil
 	}

@@ -79,18 +79,13 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 
 // prepareRows converts rows of the catalog to what the API shows, in place.
 func (s *Service) prepareRows(packages []catalog.Package) (err error) {
-	settings := s.fsm.Settings()
-	pins := s.fsm.Pins(settings)
+	pins := s.fsm.Pins(s.fsm.Settings())
 	for i := range packages {
 		p := &packages[i]
 		p.IdempotencyKey = "" // only the agent that opened the package may know the key
 		p.Reason, p.BuiltAt = explain.PackageReason(s.fsm, *p), p.TransactionTime()
-		kind := pinKindOf(*p, settings)
-		if p.Pin, err = pins.Of(*p); err != nil {
+		if *p, err = pins.Describe(*p); err != nil {
 			return err
-		}
-		if p.Pin != "" {
-			p.PinKind = kind
 		}
 	}
 	return nil

@@ -41,11 +41,7 @@ func (s *Service) PinRelease(ctx context.Context, r api.PinReleaseRequest) (out 
 		return out, err
 	}
 	audit.Describe(ctx, "pinned the release %s %s", r.Product, r.Version)
-	version := catalog.Package{Product: r.Product, Version: r.Version}
-	release, err := s.fsm.Pins(s.fsm.Settings()).Release(version)
-	if err == nil {
-		out.Warnings, err = s.sizeWarning(version, release)
-	}
+	out.Warnings, err = s.sizeWarning(catalog.Package{Product: r.Product, Version: r.Version}, s.fsm.Pins(s.fsm.Settings()))
 	return out, err
 }
 
@@ -63,15 +59,4 @@ func (s *Service) changeIfSupported(ctx context.Context, cmd raftfsm.Command) er
 		return err
 	}
 	return s.change(ctx, cmd)
-}
-
-// pinKindOf returns what pins a catalog row, if anything does.
-func pinKindOf(p catalog.Package, settings catalog.Settings) catalog.PinKind {
-	switch {
-	case p.Pin != "":
-		return catalog.PinManual
-	case settings.PinOf(p) != "":
-		return catalog.PinTag
-	}
-	return catalog.PinRelease
 }

@@ -6,32 +6,36 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/raftfsm/view"
 )
 
 // pinNotes warns about a push that is not pinned although its tag or version suggests it, and about a release that keeps growing.
 func (s *Service) pinNotes(p catalog.Package) ([]string, error) {
 	settings := s.fsm.Settings()
-	release, err := s.fsm.Pins(settings).Release(p)
+	pins := s.fsm.Pins(settings)
+	exclusion, err := pins.Exclusion(p)
 	if err != nil {
 		return nil, err
 	}
-	if release.Includes(p) {
-		return s.sizeWarning(p, release)
+	if exclusion == catalog.NotExcluded {
+		return s.sizeWarning(p, pins)
 	}
 	if settings.PinOf(p) != "" || p.Unpinned {
 		return nil, nil
 	}
 	var notes []string
+	pinVersion := "symkeep package pin " + render.CommandLine(p.Product, p.Version)
 	if tag := p.Labels[catalog.LabelTag]; tag != "" {
-		notes = append(notes, fmt.Sprintf("the tag %s does not pin this package, because %s; if this is a release, pin it with `symkeep package pin PRODUCT VERSION`",
-			tag, describePinTags(settings)))
+		notes = append(notes, fmt.Sprintf("the tag %s does not pin this package, because %s; if this is a release, pin it with `%s`",
+			tag, describePinTags(settings), pinVersion))
 	}
 	excluded := fmt.Sprintf("this package is not part of the pinned release %s %s, because ", p.Product, p.Version)
-	switch release.ExclusionOf(p) {
+	switch exclusion {
 	case catalog.ExcludedPullRequest:
-		notes = append(notes, excluded+"it was built for a pull request")
+		notes = append(notes, excluded+"it was built for a pull request; to add it, push it again with `--label pr=` and the release's commit")
 	case catalog.ExcludedOtherCommit:
-		notes = append(notes, excluded+fmt.Sprintf("its commit %.10s differs; to keep it, run `symkeep package pin %s`", p.Labels[catalog.LabelCommit], p.ID))
+		notes = append(notes, excluded+fmt.Sprintf("its commit %.10s differs; to add it, push it again with the release's `--tag`, "+
+			"or add all builds of this version with `%s`", p.Commit(), pinVersion))
 	}
 	return notes, nil
 }
@@ -45,16 +49,23 @@ func describePinTags(settings catalog.Settings) string {
 }
 
 // sizeWarning returns a warning if the release of a package has more than catalog.LargeRelease packages.
-func (s *Service) sizeWarning(p catalog.Package, release catalog.PinnedRelease) ([]string, error) {
+func (s *Service) sizeWarning(p catalog.Package, pins *view.Pins) ([]string, error) {
 	all, err := s.fsm.PackagesOfVersion(p.Product, catalog.VersionKey(p.Product, p.Version))
+	if err != nil || len(all) <= catalog.LargeRelease {
+		return nil, err
+	}
 	size := 0
 	for _, other := range all {
-		if release.Includes(other) {
+		exclusion, err := pins.Exclusion(other)
+		if err != nil {
+			return nil, err
+		}
+		if exclusion == catalog.NotExcluded {
 			size++
 		}
 	}
-	if err != nil || size <= catalog.LargeRelease {
-		return nil, err
+	if size <= catalog.LargeRelease {
+		return nil, nil
 	}
 	return []string{render.LargeRelease(p.Product, p.Version, size)}, nil
 }

@@ -238,10 +238,8 @@ func (h *history) record(id catalog.PackageID, files []file) {
 		if h.withoutBuildIDKeys {
 			report.Files[no].Keys = slices.DeleteFunc(report.Files[no].Keys, func(k catalog.RankedKey) bool { return k.Key.Kind == symid.KindBuildID })
 		}
-		if h.fsm.FeatureLevel() < raftfsm.FeaturePins {
-			for i := range report.Files[no].Findings {
-				report.Files[no].Findings[i].Links = catalog.FindingLinks{}
-			}
+		for i, f := range report.Files[no].Findings {
+			report.Files[no].Findings[i] = f.StoredAt(h.fsm.FeatureLevel())
 		}
 		if r := &report.Files[no]; len(r.Findings) > 0 {
 			lists.Lists, r.Findings = append(lists.Lists, raftfsm.FindingList{File: no, Findings: r.Findings}), nil

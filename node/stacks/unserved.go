@@ -165,7 +165,8 @@ func (j *job) describeUnserved(ctx context.Context, out *api.StackModule, pushed
 	problem := fmt.Sprintf("%s, so %s in %s cannot be matched to it", render.NoBuildID, pushed.File.Path, version)
 	switch exemption {
 	case catalog.NotExempt:
-		problem += ": link it with a build ID or, for a third-party binary, run `symkeep release accept PRODUCT FILE`"
+		problem += ": link it with a build ID or, for a third-party binary, run `" +
+			render.AcceptCommand(pushed.Package.Product, symid.BaseName(pushed.File.Path)) + "`"
 	case catalog.ExemptWaiver:
 		problem += render.AcceptedGap
 	default:

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/node/child"
 )
@@ -17,8 +19,20 @@ func (v *Validator) excuseFiles(ctx context.Context, p catalog.Package, files []
 	}
 	for i := range min(len(files), len(report.Files)) {
 		validate.Excuse(report.Files[i].Findings, p.Product, waived[files[i].Path])
+		nameInAdvice(report.Files[i].Findings, p.Product, symid.BaseName(files[i].Path))
 	}
 	return nil
+}
+
+// nameInAdvice completes the commands that findings suggest, so that they can be pasted.
+func nameInAdvice(findings []catalog.Finding, product, file string) {
+	for i, f := range findings {
+		parts := f.Parts("")
+		if advice := render.FillAcceptCommand(parts.Advice, product, file); advice != parts.Advice {
+			parts.Advice = advice
+			findings[i].Message = parts.Message()
+		}
+	}
 }
 
 func (v *Validator) waivedPaths(ctx context.Context, p catalog.Package, files []child.File, reports []catalog.FileReport) (map[string]bool, error) {

@@ -14,6 +14,7 @@ import (
 func (f *farm) checkFacts() {
 	f.t.Helper()
 	for _, found := range f.allFindings() {
+		found.MissingSources = "" // no older finding says that
 		for _, level := range []int{raftfsm.FeaturePins - 1, raftfsm.FeaturePins} {
 			if decoded := found.StoredAt(level).WithFacts(); decoded != found {
 				f.t.Errorf("finding at level %d = %+v, want %+v", level, decoded, found)

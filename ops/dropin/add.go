@@ -86,7 +86,8 @@ func (r *run) configure(ctx context.Context, o options) (cfg agent.Config, found
 	cfg.SkipIgnored = true
 	cfg.Product, cfg.Comment = o.product, o.comment
 	cfg.Version = cmp.Or(strings.TrimSpace(o.version), r.env.Now().Format(time.DateTime)) // packages need one
-	push := pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &r.servers}
+	r.client = api.ClientInfoOf(ctx)
+	push := pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &r.servers, Client: &r.client}
 	if push.Labels, err = ops.Labels(r.labelFlags); err != nil {
 		return cfg, 0, err
 	}
@@ -104,6 +105,7 @@ func (r *run) store(ctx context.Context, o options, cfg agent.Config, left *left
 	if len(cfg.Files) == 0 {
 		return noTransaction, api.Result{}, nil
 	}
+	ctx = api.WithClientInfo(ctx, r.client)
 	id, err := r.newID(ctx)
 	if err != nil {
 		return "", api.Result{}, err

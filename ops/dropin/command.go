@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -83,6 +84,7 @@ type run struct {
 	stores     []string
 	labelFlags []string
 	labels     func(context.Context) map[string]string
+	client     api.ClientInfo // of the push
 	json       bool
 	help       bool
 	out        io.Writer // of what symstore.exe prints

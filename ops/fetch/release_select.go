@@ -49,6 +49,8 @@ func (o *options) findRelease(ctx context.Context) (r release, _ error) {
 		case !p.State.Live():
 		case p.IsPullRequest() && hasRegularBuild[versionOf(p)]:
 			r.omit(p, "is a pull request build")
+		case p.LeftOut != catalog.NotExcluded:
+			r.omit(p, "is not part of the pinned release")
 		case p.State == catalog.StateGood:
 			r.good = append(r.good, p)
 		default:

@@ -16,7 +16,7 @@ func withJob(ctx context.Context, job exported.Job) context.Context {
 	self := api.ClientInfoOf(ctx)
 	return api.WithClientInfo(ctx, api.ClientInfo{
 		User: self.User, Host: self.Host,
-		Job: job.URL, JobName: job.Name, Run: job.Run, Repository: job.Repository, Checkout: job.Checkout,
+		Job: job.URL, JobName: job.Name, Run: job.Run, Repository: job.Repository, Checkout: job.Checkout, Commit: job.Commit,
 	})
 }
 

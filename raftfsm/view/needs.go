@@ -45,6 +45,8 @@ type tracedPackage struct {
 	sources        *sourceSet // nil if it has no source files
 	lacksSources   bool       // it has some source files, but not all that its debug information names
 
+	missingSources catalog.MissingSourceSet // if it lacks sources; nil if the catalog does not say which
+
 	needs        []need // because of its own files
 	dependencies []need // because of its version's recorded dependencies
 	indirect     []need // dwz files of the debug files that it needs

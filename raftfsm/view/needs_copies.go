@@ -113,7 +113,7 @@ func containsAllPaths(set, subset *sourceSet) bool {
 	if set == nil {
 		return false
 	}
-	paths := map[uint64]bool{}
+	paths := map[catalog.SourceHash]bool{}
 	set.addTo(paths)
 	foundNew := subset.addTo(paths)
 	return !foundNew

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"hash/maphash"
 	"slices"
 
 	"symkeep/internal/catalog"
@@ -15,27 +14,26 @@ import (
 )
 
 // A sourceSet has the hashes of the paths of a package's source files. Packages with the same paths share one set.
-type sourceSet struct{ paths []uint64 }
+type sourceSet struct{ paths []catalog.SourceHash }
 
 // sourceSets collects the source files of one package after the other.
 type sourceSets struct {
-	seed  maphash.Seed
-	bySum map[uint64]*sourceSet
+	bySum map[catalog.SourceHash]*sourceSet
 
 	pkg   *tracedPackage
-	paths []uint64
-	sum   uint64
+	paths []catalog.SourceHash
+	sum   catalog.SourceHash
 }
 
 func newSourceSets() *sourceSets {
-	return &sourceSets{seed: maphash.MakeSeed(), bySum: map[uint64]*sourceSet{}}
+	return &sourceSets{bySum: map[catalog.SourceHash]*sourceSet{}}
 }
 
-func (s *sourceSets) add(p *tracedPackage, path []byte) {
+func (s *sourceSets) add(p *tracedPackage, path string) {
 	if p != s.pkg {
 		s.endPackage()
 	}
-	hash := maphash.Bytes(s.seed, path)
+	hash := catalog.HashSource(path)
 	s.pkg, s.paths, s.sum = p, append(s.paths, hash), s.sum+hash
 }
 
@@ -53,8 +51,8 @@ func (s *sourceSets) endPackage() {
 // sourceProviders returns groups of doomed offers whose packages have source files that the other packages with the key lack. One
 // offer of each group has to stay.
 //
-// The catalog does not record which source file belongs to which program. So if the packages that stay lack some of their sources,
-// every path that they do not have counts as needed.
+// If the packages that stay lack some sources of this file, only those count as needed. Where the catalog does not say which they are,
+// every path that those packages do not have counts.
 func sourceProviders(offers []offer) (groups [][]offer) {
 	var doomed, staying []offer
 	mixed := hasMixedScopes(offers)
@@ -64,7 +62,7 @@ func sourceProviders(offers []offer) (groups [][]offer) {
 		case o.pkg.doomed:
 			doomed = append(doomed, o)
 		case o.sourcesMayBeSkipped(mixed):
-		case o.pkg.hasAllSources():
+		case o.hasAllSources():
 			return nil
 		default:
 			staying = append(staying, o)
@@ -73,22 +71,41 @@ func sourceProviders(offers []offer) (groups [][]offer) {
 	if len(doomed) == 0 {
 		return nil
 	}
-	have := map[uint64]bool{}
+	have := map[catalog.SourceHash]bool{}
 	for _, group := range bySources(staying) {
 		group[0].pkg.sources.addTo(have)
 	}
-	if complete := slices.DeleteFunc(slices.Clone(doomed), func(o offer) bool { return !o.pkg.hasAllSources() }); len(complete) > 0 {
-		if complete[0].pkg.sources.addTo(have) {
+	var wanted map[uint32]bool // nil means all paths
+	for _, o := range staying {
+		wanted = o.missingSourcesOr(wanted)
+	}
+	if complete := slices.DeleteFunc(slices.Clone(doomed), func(o offer) bool { return !o.hasAllSources() }); len(complete) > 0 {
+		if complete[0].pkg.sources.addWanted(have, wanted) {
 			groups = append(groups, complete)
 		}
 		return groups
 	}
 	for _, group := range bySources(doomed) {
-		if group[0].pkg.sources.addTo(have) {
+		if group[0].pkg.sources.addWanted(have, wanted) {
 			groups = append(groups, group)
+			wanted = group[0].missingSourcesOr(wanted)
 		}
 	}
 	return groups
+}
+
+// hasAllSources reports whether the offer's package has all source files that this file refers to.
+func (o offer) hasAllSources() bool {
+	_, lacksSome := o.pkg.missingSources[int(o.no)]
+	return o.pkg.hasAllSources() || (o.pkg.sources != nil && o.pkg.missingSources != nil && !lacksSome)
+}
+
+// missingSourcesOr returns the source files of this file that its package lacks, or unknown if the catalog does not list them.
+func (o offer) missingSourcesOr(unknown map[uint32]bool) map[uint32]bool {
+	if missing := o.pkg.missingSources[int(o.no)]; len(missing) > 0 && o.pkg.sources != nil {
+		return missing
+	}
+	return unknown
 }
 
 func hasMixedScopes(offers []offer) bool {
@@ -114,7 +131,7 @@ func (t *tracer) loadSourcesFor(tx *bolt.Tx, offers []offer) {
 			continue
 		}
 		t.loadSources(tx, o.pkg)
-		if stays && o.pkg.hasAllSources() {
+		if stays && o.hasAllSources() {
 			return
 		}
 	}
@@ -139,12 +156,18 @@ func bySources(offers []offer) (groups [][]offer) {
 }
 
 // addTo adds the paths to a set, and reports whether one of them was new.
-func (s *sourceSet) addTo(have map[uint64]bool) bool {
+func (s *sourceSet) addTo(have map[catalog.SourceHash]bool) bool {
 	before := len(have)
 	for _, path := range s.paths {
 		have[path] = true
 	}
 	return len(have) > before
+}
+
+// addWanted is addTo, but reports only whether a wanted path was new. If none is, it adds nothing, because the package will not stay.
+func (s *sourceSet) addWanted(have map[catalog.SourceHash]bool, wanted map[uint32]bool) bool {
+	isWanted := func(path catalog.SourceHash) bool { return !have[path] && (wanted == nil || wanted[path.Short()]) }
+	return slices.ContainsFunc(s.paths, isWanted) && s.addTo(have)
 }
 
 // loadSources sets p.sources and p.lacksSources the first time it is called for a package.
@@ -156,12 +179,22 @@ func (t *tracer) loadSources(tx *bolt.Tx, p *tracedPackage) {
 	c := table.Open(tx, schema.BucketFiles)
 	for k, v := c.Seek([]byte(p.id)); bytes.HasPrefix(k, []byte(p.id)); k, v = c.Next() {
 		if kind, _ := schema.PeekPlatform(v); string(kind) == string(catalog.KindSource) {
-			t.sources.add(p, schema.PeekSource(v))
+			t.sources.add(p, sourceOf(v))
 		}
 	}
 	t.sources.endPackage()
 	prefix, c := binary.BigEndian.AppendUint64([]byte(p.id), p.token), table.Open(tx, schema.BucketFindings)
 	for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix) && !p.lacksSources; k, v = c.Next() {
-		p.lacksSources = bytes.HasPrefix(v, noSourceRow)
+		if p.lacksSources = bytes.HasPrefix(v, noSourceRow); p.lacksSources {
+			p.missingSources = schema.DecodeFinding(v).MissingSources.Decode()
+		}
 	}
+}
+
+// sourceOf returns File.Source of a file row. It decodes the row only if the path has JSON escapes.
+func sourceOf(row []byte) string {
+	if path := schema.PeekSource(row); !bytes.Contains(path, []byte(`\`)) {
+		return string(path)
+	}
+	return schema.DecodeFile(row).Source
 }

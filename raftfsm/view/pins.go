@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 
 	bolt "go.etcd.io/bbolt"
@@ -14,13 +15,13 @@ import (
 type Pins struct {
 	views    Views
 	settings catalog.Settings
-	releases map[pins.Version]catalog.PinnedRelease
+	releases map[pins.Version]*pins.Members
 	tagged   map[string]map[string][]catalog.Package // by product and version key; only below feature level 17, which has no index
 }
 
 // Pins returns the pins that result from the tag patterns in settings.
 func (views Views) Pins(settings catalog.Settings) *Pins {
-	return &Pins{views: views, settings: settings, releases: map[pins.Version]catalog.PinnedRelease{}, tagged: map[string]map[string][]catalog.Package{}}
+	return &Pins{views: views, settings: settings, releases: map[pins.Version]*pins.Members{}, tagged: map[string]map[string][]catalog.Package{}}
 }
 
 // Of describes the pin of a package, or returns "" if it has none.
@@ -28,29 +29,69 @@ func (ps *Pins) Of(p catalog.Package) (string, error) {
 	if own := ps.settings.PinOf(p); own != "" {
 		return own, nil
 	}
-	release, err := ps.Release(p)
-	if err != nil || !release.Includes(p) {
+	exclusion, err := ps.Exclusion(p)
+	if err != nil || exclusion != catalog.NotExcluded {
 		return "", err
 	}
-	return fmt.Sprintf("part of the release %s %s, which is %s", p.Product, p.Version, release.Reason), nil
+	release, err := ps.Release(p)
+	return fmt.Sprintf("part of the release %s %s, which is %s", p.Product, p.Version, release.Reason), err
+}
+
+// Describe returns a catalog row with the fields about pins that API responses have.
+func (ps *Pins) Describe(p catalog.Package) (catalog.Package, error) {
+	pin, pinErr := ps.Of(p)
+	exclusion, exclusionErr := ps.Exclusion(p)
+	switch {
+	case pin == "":
+	case p.Pin != "":
+		p.PinKind = catalog.PinManual
+	case ps.settings.PinOf(p) != "":
+		p.PinKind = catalog.PinTag
+	default:
+		p.PinKind = catalog.PinRelease
+	}
+	p.Pin = pin
+	if p.State.Live() && exclusion != catalog.ExcludedNoRelease {
+		p.LeftOut = exclusion
+	}
+	return p, cmp.Or(pinErr, exclusionErr)
+}
+
+// Exclusion returns why a package is not part of the pinned release of its version.
+func (ps *Pins) Exclusion(p catalog.Package) (exclusion catalog.Exclusion, err error) {
+	members, err := ps.membersOf(p)
+	if err != nil || !members.Release.IsPinned() {
+		return catalog.ExcludedNoRelease, err
+	}
+	err = ps.views.read(func(tx *bolt.Tx) error {
+		exclusion = members.ExclusionOf(tx, p)
+		return nil
+	})
+	return exclusion, err
 }
 
 // Release returns the pinned release of a package's version, which need not include the package.
 func (ps *Pins) Release(p catalog.Package) (catalog.PinnedRelease, error) {
+	members, err := ps.membersOf(p)
+	return members.Release, err
+}
+
+func (ps *Pins) membersOf(p catalog.Package) (*pins.Members, error) {
 	version := pins.VersionOf(p)
-	if release, known := ps.releases[version]; known {
-		return release, nil
+	if members, known := ps.releases[version]; known {
+		return members, nil
 	}
-	hasIndex := ps.views.head().PinsSince > 0
+	members, hasIndex := &pins.Members{}, ps.views.head().PinsSince > 0
 	err := ps.views.read(func(tx *bolt.Tx) error {
 		if hasIndex {
-			ps.releases[version] = version.Load(tx, ps.settings)
+			members.Release = version.Load(tx, ps.settings)
 		} else {
-			ps.releases[version] = version.WithTags(tx, ps.settings, catalog.PinnedRelease{}, ps.searchTagged(tx, version))
+			members.Release = version.WithTags(tx, ps.settings, catalog.PinnedRelease{}, ps.searchTagged(tx, version))
 		}
+		ps.releases[version] = members
 		return nil
 	})
-	return ps.releases[version], err
+	return members, err
 }
 
 func (ps *Pins) searchTagged(tx *bolt.Tx, version pins.Version) []catalog.Package {
@@ -76,7 +117,7 @@ func (ps *Pins) Reload(p catalog.Package) (changed bool, err error) {
 		return false, nil
 	}
 	now, err := ps.Release(p)
-	return !now.Equal(before), err
+	return !now.Equal(before.Release), err
 }
 
 // PackagesOfVersion returns the packages of a version in any state, oldest first. key is a catalog.VersionKey. It ignores the scope.

@@ -20,6 +20,7 @@ type Push struct {
 	Product string
 	Version string
 	Servers Servers
+	Client  *api.ClientInfo // what the push tells the server; the callback may add the commit
 }
 
 type contextKey struct{}

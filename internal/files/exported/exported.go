@@ -53,6 +53,7 @@ type Job struct {
 	Run        string `json:"run,omitempty"`
 	Repository string `json:"repository,omitempty"`
 	Checkout   string `json:"checkout,omitempty"`
+	Commit     string `json:"commit,omitempty"`
 }
 
 // JobOf returns the job that pushed a package, or the zero value.
@@ -61,7 +62,7 @@ func JobOf(p catalog.Package) Job {
 	if o == nil {
 		return Job{}
 	}
-	return Job{URL: o.Job, Name: o.JobName, Run: o.Run, Repository: o.Repository, Checkout: o.Checkout}
+	return Job{URL: o.Job, Name: o.JobName, Run: o.Run, Repository: o.Repository, Checkout: o.Checkout, Commit: o.Commit}
 }
 
 // LeftBehind lists what a cluster knows about packages that an export does not contain.

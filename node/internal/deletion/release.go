@@ -22,10 +22,6 @@ func (p *Plan) isUsefulToRelease(pkg catalog.Package) (bool, error) {
 
 // hasUniqueFile reports whether a package contains a file that no good package of its release contains.
 func (p *Plan) hasUniqueFile(pkg catalog.Package) (bool, error) {
-	release, err := p.pins.Release(pkg)
-	if err != nil {
-		return false, err
-	}
 	others, err := p.fsm.PackagesOfVersion(pkg.Product, catalog.VersionKey(pkg.Product, pkg.Version))
 	if err != nil {
 		return false, err
@@ -35,7 +31,14 @@ func (p *Plan) hasUniqueFile(pkg catalog.Package) (bool, error) {
 		return false, err
 	}
 	for _, other := range others {
-		if len(unique) == 0 || other.State != catalog.StateGood || !release.Includes(other) {
+		if len(unique) == 0 || other.State != catalog.StateGood {
+			continue
+		}
+		exclusion, err := p.pins.Exclusion(other)
+		if err != nil {
+			return false, err
+		}
+		if exclusion != catalog.NotExcluded {
 			continue
 		}
 		p.replacements[other.ID] = true

@@ -73,6 +73,9 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 		return api.Acceptances{}, err
 	}
 	result := api.Acceptances{Acceptances: list}
+	if len(q.Gaps) > 0 && s.fsm.FeatureLevel() >= raftfsm.FeatureReleases {
+		result.Reach = describeReach(q, list)
+	}
 	if len(q.Patterns) > 0 {
 		result.Matches, result.Checked, err = s.countMatches(ctx, q.Product, q.Patterns)
 		if err != nil {

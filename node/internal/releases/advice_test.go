@@ -35,7 +35,6 @@ func TestAdviceOnPinnedFailure(t *testing.T) {
 	id := string(failed)
 	w.wantCommands(t, "app", "1", "package show "+id, "package unpin "+id, "package delete "+id)
 	w.Apply(raftfsm.PinPackage{Package: failed})
-	w.wantCommands(t, "app", "1", "package show "+id, "package delete "+id)
 	w.Apply(raftfsm.DeletePackage{Package: failed})
 	r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: "app", Version: "1"})
 	if err != nil || !r.Complete || !slices.Equal(r.Pinned, []catalog.PackageID{good}) {
@@ -61,7 +60,7 @@ func TestAdviceOnDeletedDependency(t *testing.T) {
 	withdraw := "release dependencies 'my game' 1 --withdraw " + listed.Dependencies[0].ID
 	w.Apply(raftfsm.DeletePackage{Package: engine})
 	w.wantCommands(t, "my game", "1", undelete, withdraw)
-	w.wantCommands(t, "my game", "2", undelete, "release dependencies 'my game' 2 --withdraw FILE")
+	w.wantCommands(t, "my game", "2", undelete, "release dependencies 'my game' 2")
 	w.Apply(raftfsm.PurgePackage{Package: engine})
 	w.wantCommands(t, "my game", "1", withdraw)
 }

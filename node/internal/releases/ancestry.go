@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // An ancestry decides which versions a scoped acceptance applies to. It caches its results for one request.
@@ -71,6 +72,32 @@ func isNextFullRelease(v, partial, before rank) bool {
 	}
 	isHotfix := shared >= 2 || shared == len(partial.numbers)
 	return isHotfix && v.compareFirst(partial, shared) != 0
+}
+
+// describeReach says which versions new scoped acceptances apply to, and how to accept their files everywhere.
+func describeReach(q api.AcceptRequest, list []catalog.Acceptance) string {
+	accepting := timelineRank(catalog.VersionKey(q.Product, q.Version))
+	var patterns []string
+	isPartial := false
+	for _, a := range list {
+		patterns = append(patterns, a.Pattern)
+		nextSeries := rank{scheme: dotted, stage: final, numbers: []int{accepting.number(0) + 1}}
+		isPartial = isPartial || (a.After != "" && isNextFullRelease(nextSeries, accepting, timelineRank(catalog.VersionKey(q.Product, a.After))))
+	}
+	reach := "This applies to " + q.Version + " and the versions that follow it, but not to "
+	switch {
+	case accepting.scheme != dotted:
+		reach += "versions that are numbered differently, such as tags and nightlies."
+	case isPartial:
+		reach += "the next full release."
+	default:
+		reach += "older release branches."
+	}
+	slices.Sort(patterns)
+	if patterns = slices.Compact(patterns); len(patterns) > render.MaxAcceptedFiles {
+		return reach
+	}
+	return reach + " To accept every gap in these files in all versions, run `" + render.AcceptCommand(q.Product, patterns...) + "`."
 }
 
 // descends reports whether a version is the accepting one or one of its descendants.

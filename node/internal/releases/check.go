@@ -29,7 +29,7 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
 		selected, err = s.selectVersions(products, q)
 		if err == nil { // the selection may omit packages
-			pinned, unpinned, err = s.splitByPin(q.Product, products[q.Product].byName[selected[0].name], s.pins())
+			pinned, unpinned = s.splitByPin(products[q.Product].byName[selected[0].name])
 		}
 		return err
 	})
@@ -37,6 +37,10 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		err = fmt.Errorf("the version was not found, but this node may be out of date: %s: %w", behind, catalog.ErrUnavailable)
 	}
 	if err != nil {
+		return api.Release{}, err
+	}
+	isPinned := selected[0].release.IsPinned()
+	if err := s.detectOtherBuild(ctx, &selected[0], q); err != nil {
 		return api.Release{}, err
 	}
 	known, err := s.recordsOf(ctx, q.Product)
@@ -48,7 +52,13 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		return api.Release{}, err
 	}
 	r.Behind, r.Complete = cmp.Or(behind, r.Behind), len(r.Gaps) == 0 && behind == ""
-	r.Pinned, r.Unpinned = pinned, unpinned
+	r.Pinned, r.Unpinned, r.PinnedRelease = pinned, unpinned, isPinned
+	isPlainCheck := len(q.Shipped) == 0 && len(q.Ignore) == 0 && q.Previous == ""
+	if isPlainCheck && len(r.Gaps) > 0 {
+		if r.Attention, err = s.attentionOf(ctx, q.Product, selected[0].name); err != nil {
+			return api.Release{}, err
+		}
+	}
 	err = s.addPackages(&r, selected[0].pushes)
 	return r, err
 }
@@ -89,12 +99,12 @@ func checkRequest(q api.ReleaseRequest) error {
 	return checkPatterns("ignore", q.Ignore)
 }
 
-// A selection has copies of the version to check, and then of its baselines.
+// A selection has copies of the version to check, and then of its baselines. They share their lists, which never change.
 type selection []version
 
 func newSelection(v *version, baselines []*version) (s selection) {
 	for _, v := range append([]*version{v}, baselines...) {
-		s = append(s, version{name: v.name, rank: v.rank, pushes: slices.Clone(v.pushes[max(0, len(v.pushes)-maxPackages-1):])})
+		s = append(s, version{name: v.name, rank: v.rank, pushes: v.pushes, all: v.all, release: v.release})
 	}
 	return s
 }
@@ -102,7 +112,7 @@ func newSelection(v *version, baselines []*version) (s selection) {
 // work estimates the cost of a check, in rows of files.
 func (s selection) work() (rows int) {
 	for _, v := range s {
-		for _, p := range v.pushes {
+		for _, p := range v.pushes[max(0, len(v.pushes)-maxPackages-1):] {
 			rows += 3 + p.files
 		}
 	}
@@ -138,6 +148,8 @@ func (s *Service) selectVersions(products map[string]*product, q api.ReleaseRequ
 // A release has the packages of a version, the oldest first.
 type release struct {
 	name                   string
+	version                *version
+	all                    []*content // in any state
 	good, deleted, running []*content
 	failures               []*failure // that are not fixed
 	builds                 []*program // of the good packages
@@ -173,7 +185,7 @@ func (s *Service) load(ctx context.Context, v version) (*release, error) {
 	if len(v.pushes) > maxPackages {
 		return nil, errTooLarge
 	}
-	r, parts := &release{name: v.spelling()}, 0
+	r, parts := &release{name: v.spelling(), version: &v}, 0
 	for _, e := range v.pushes {
 		c, err := s.content(ctx, e.id)
 		switch {
@@ -189,15 +201,17 @@ func (s *Service) load(ctx context.Context, v version) (*release, error) {
 		r.add(c)
 	}
 	r.builds = slices.DeleteFunc(join(r.good), (*program).needsNoLines)
+	r.keepOwnBuilds()
 	r.programs = slices.DeleteFunc(slices.Clone(r.builds), (*program).isUncounted)
 	return r, nil
 }
 
 func (r *release) add(c *content) {
+	r.all = append(r.all, c)
 	switch c.State {
 	case catalog.StateGood:
 		r.good = append(r.good, c)
-		r.failures = slices.DeleteFunc(r.failures, func(f *failure) bool { return f.fixWith(c) && f.fixed })
+		r.failures = slices.DeleteFunc(r.failures, func(f *failure) bool { return r.version.mayReplace(c, f.content) && f.fixWith(c) && f.fixed })
 	case catalog.StateFailed, catalog.StateStuck, catalog.StateExpired:
 		f := newFailure(c)
 		r.failures = append(slices.DeleteFunc(r.failures, f.repeats), f)
@@ -277,6 +291,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 			return err
 		}
 		out.addDependencies(found)
+		out.noteOtherBuild(selected[0].otherBuild)
 	}
 	if err != nil {
 		return err
@@ -298,20 +313,23 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.builds) == 0 && len(out.Gaps) == 0 {
-		c.addGap(gap{kind: api.GapNotPushed, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
+		c.addGap(gap{kind: api.GapNotPushed, awaited: true, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
 	}
 	return c.err
 }
 
 func (c *checker) ignoreByLabels() {
 	for _, p := range c.good {
-		c.ignore(strings.Split(p.Labels[labelIgnore], ","))
+		if c.version.isOwnBuild(p) {
+			c.ignore(strings.Split(p.Labels[catalog.LabelIgnore], ","))
+		}
 	}
 }
 
 // isExcludedPullRequest reports whether a package is a pull request build with the number of the checked version, but no part of it.
+// A pinned release may use such a file, because its pin protects every file with the ID of a member.
 func (c *checker) isExcludedPullRequest(p catalog.Package) bool {
-	if !p.IsPullRequest() || c.release == nil || len(c.good) == 0 {
+	if !p.IsPullRequest() || c.release == nil || len(c.good) == 0 || c.version.release.IsPinned() {
 		return false
 	}
 	own := c.good[0]
@@ -343,6 +361,7 @@ func (c *checker) checkPackages() {
 		g := gap{kind: api.GapFailed, pkg: f.ID, text: "The push failed.", next: c.adviceOnFailure(f.ID)}
 		switch {
 		case f.State == catalog.StateExpired:
+			g.awaited = true
 			g.text, g.next = "A push was interrupted.", fmt.Sprintf("Rerun the job, or use `--ignore %s`.", f.ID)
 		case f.State == catalog.StateStuck:
 			g.text, g.next = "No node could validate the push.", fmt.Sprintf("Run `symkeep package retry %s`.", f.ID)
@@ -366,7 +385,7 @@ func (c *checker) checkPackages() {
 		if len(p.parts) > 0 && !slices.ContainsFunc(p.parts, func(f part) bool { return !stored[f.digest] }) {
 			continue // another push has brought the same files
 		}
-		c.addPackageGap(gap{kind: api.GapUnfinished, pkg: p.ID, text: "A push has no verdict yet.",
+		c.addPackageGap(gap{kind: api.GapUnfinished, awaited: true, pkg: p.ID, text: "A push has no verdict yet.",
 			next: fmt.Sprintf("Wait for it to finish. If its job has already ended, rerun the job or use `--ignore %s`.", p.ID)}, p.programs())
 	}
 }
@@ -494,6 +513,7 @@ func (c *checker) reportMissingLines(g *program) {
 		x.text, x.next = "The debug info contains no line information.", "Compile with -g (MSVC: /Zi) and push again."
 	default:
 		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", "Push the "+file+" for this build."
+		x.awaited = c.awaitsDebugFile(g)
 	}
 	if with := g.main.from.with; with != "" && c.countSameName(g) > 1 {
 		x.text += " This affects the build" + with + "."
@@ -504,6 +524,15 @@ func (c *checker) reportMissingLines(g *program) {
 	}
 	x.next += adviceOnVendors
 	c.addGapUnlessUpstream(x, g.main.name, g.main.debugKeys())
+}
+
+// awaitsDebugFile reports whether another job may still push the debug file of a program. It won't if it never did before.
+func (c *checker) awaitsDebugFile(g *program) bool {
+	old := c.before[g]
+	if old == nil || old.debugPart() == nil || old.remembered {
+		return !g.main.names || g.main.kind != catalog.KindELF // stripping removes the names too
+	}
+	return old.debugPart().from != old.main.from
 }
 
 // distinctFolder returns the folder of a program without lines if a program with its name has lines in another folder, or else "".
@@ -578,10 +607,18 @@ func (c *checker) servedPart(key symid.Key, except catalog.Digest) *part {
 	if !found || served.Digest == except {
 		return nil
 	}
-	p, packageErr := c.fsm.Package(served.Package)
-	f, fileErr := c.fsm.File(served.Package, served.File)
+	if p := c.partOf(served); p != nil && !c.isExcludedPullRequest(p.from.Package) {
+		return p
+	}
+	return nil
+}
+
+// partOf reads a file from the catalog. It returns nil if that is no binary or debug file.
+func (c *checker) partOf(file catalog.Candidate) *part {
+	p, packageErr := c.fsm.Package(file.Package)
+	f, fileErr := c.fsm.File(file.Package, file.File)
 	c.err = cmp.Or(c.err, packageErr, fileErr)
-	if parts := newContent(p, []catalog.File{f}).parts; len(parts) > 0 && !c.isExcludedPullRequest(p) {
+	if parts := newContent(p, []catalog.File{f}).parts; len(parts) > 0 {
 		return &parts[0]
 	}
 	return nil

@@ -56,7 +56,7 @@ func (w *world) elf(name string) catalog.File {
 	return f
 }
 
-// push adds a package from a text with its version, state, files and labels. JOB=NAME/RUN is its origin.
+// push adds a package from a text with its version, state, files and labels. JOB=NAME/RUN is its origin, and HEAD=HASH its inferred commit.
 func (w *world) push(product, text string) catalog.PackageID {
 	w.at = w.at.Add(time.Second)
 	fields, labels := strings.Fields(text), map[string]string{}
@@ -96,8 +96,10 @@ func (w *world) addPackage(product, version, state string, labels map[string]str
 		keys.Reports = append(keys.Reports, catalog.FileReport{No: no, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs, Quality: f.Quality, Coverage: f.Coverage, Keys: []catalog.RankedKey{{Key: f.Keys[0], Rank: 5}}})
 	}
 	job, run, _ := strings.Cut(labels["JOB"], "/")
+	origin := &catalog.Origin{JobName: job, Run: run, Commit: labels["HEAD"]}
 	delete(labels, "JOB")
-	w.Apply(raftfsm.OpenPackage{ID: id, Origin: &catalog.Origin{JobName: job, Run: run}, IdempotencyKey: string(id), Product: product, Version: version, Labels: labels, LeaseMillis: 1000})
+	delete(labels, "HEAD")
+	w.Apply(raftfsm.OpenPackage{ID: id, Origin: origin, IdempotencyKey: string(id), Product: product, Version: version, Labels: labels, LeaseMillis: 1000})
 	w.Apply(add)
 	verdict := raftfsm.RecordVerdict{Package: id, Files: len(add.Files)}
 	switch state {
@@ -285,7 +287,7 @@ func TestPatternMatches(t *testing.T) {
 }
 
 func TestListPins(t *testing.T) {
-	w := newWorld(t)
+	w := newWorldAt(t, raftfsm.FeaturePins)
 	w.Apply(raftfsm.ChangeSettings{PinTags: &[]string{"v*"}})
 	tagged, untagged := w.push("app", "v1 good a tag=v1"), w.push("app", "1 good b")
 	w.push("app", "1 failed c")
@@ -295,7 +297,7 @@ func TestListPins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := *page.Releases[0].Pins; got != (api.ReleasePins{Good: 2, Pinned: pinned}) {
+		if got := *page.Releases[0].Pins; got != (api.ReleasePins{Good: 2, Pinned: pinned, Release: true}) {
 			t.Errorf("pins = %+v, want %d of 2", got, pinned)
 		}
 	}

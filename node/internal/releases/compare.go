@@ -77,8 +77,7 @@ func (c *checker) reportMissing(missing []*program) {
 		case c.isBlocked(old):
 			continue
 		case g != nil:
-			needed[g], x.kind, x.pkg = true, api.GapDeleted, g.main.from.ID
-			x.text, x.next = "The package was deleted.", fmt.Sprintf("Run `symkeep package undelete %s`, or push the build again.", x.pkg)
+			needed[g], x = true, x.deleted(g)
 		case c.row(old.platform).Programs == 0:
 			x.text = "This platform has no good package, although " + version + " included it."
 			x.next = "Push the build for this platform. If you have dropped the platform, accept the gap."
@@ -88,13 +87,39 @@ func (c *checker) reportMissing(missing []*program) {
 			}
 			x.text, x.next = "Present in "+version+", but missing from this version.", "Push the files. If you have removed or renamed one, accept the gap."
 		}
+		x.awaited = x.kind == api.GapNotPushed
+		if x.awaited && c.version.release.IsPinned() && len(c.version.all) > len(c.version.pushes) {
+			x.next += " If you ship a file from another commit of this version, check the shipped files to record that."
+		}
 		c.addGap(x, old.main.name)
 	}
+	c.beginAssignment(deleted)
 	for _, g := range deleted {
-		if !needed[g] {
-			c.addNote(gap{kind: api.GapDeleted, platform: g.platform, pkg: g.main.from.ID, text: "The package was deleted."}, g.main.name)
+		x := g.gap(api.GapDeleted).deleted(g)
+		switch {
+		case needed[g]:
+		case c.version.release.IsPinned() && !g.isRuntime() && !c.isSuppliedElsewhere(g):
+			c.names[foldPattern(g.main.name)] = true
+			c.addGap(x, g.main.name)
+		default:
+			c.addNote(x, g.main.name)
 		}
 	}
+}
+
+// deleted turns a gap into the one for a program whose package is in the trash.
+func (x gap) deleted(g *program) gap {
+	x.kind, x.pkg = api.GapDeleted, g.main.from.ID
+	x.text, x.next = "The package was deleted.", fmt.Sprintf("Run `symkeep package undelete %s`, or push the build again.", x.pkg)
+	return x
+}
+
+// isSuppliedElsewhere reports whether debuggers still get what a deleted program gave them.
+func (c *checker) isSuppliedElsewhere(g *program) bool {
+	if g.main.key.Valid() != nil || !c.isServed(g.main.key) {
+		return false
+	}
+	return g.debugPart() == nil || c.lookUpLines(g.main.wants) != nil
 }
 
 // countSameName counts the programs of the version with the name and platform of g. Texts name labels and jobs only to tell these apart,

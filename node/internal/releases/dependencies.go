@@ -74,20 +74,23 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 
 // loadDependencies loads the requested version and calls findDependencies for it.
 func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
-	done, err := s.acquireCheckSlot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
 	q.Previous = api.NoPrevious
 	var selected selection
-	err = s.withProducts(ctx, func(products map[string]*product) (err error) {
+	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
 		selected, err = s.selectVersions(products, q)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+	if err := s.detectOtherBuild(ctx, &selected[0], q); err != nil {
+		return nil, err
+	}
+	done, err := s.acquireCheckSlot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
 	r, err := s.load(ctx, selected[0])
 	if err != nil {
 		return nil, err
@@ -98,6 +101,9 @@ func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) ([
 // findDependencies returns the shipped binaries that were not pushed with version r, and whose files other builds serve. Pushed
 // binaries need no record, because retention derives their needs from the pushed files.
 func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release) ([]*dependency, error) {
+	if r.version.otherBuild != nil {
+		return nil, nil
+	}
 	pushed := newBuildIndex(join(r.good))
 	self := buildName{q.Product, catalog.VersionKey(q.Product, q.Version)}
 	stored, err := s.fsm.Dependencies(self.product, self.version)
@@ -116,7 +122,7 @@ func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r 
 		if g.main.id == "" || pushed.find(g.main) != nil {
 			continue
 		}
-		if d := c.dependencyOf(g, self); len(d.Keys) > 0 {
+		if d := c.dependencyOf(g, self, r.version); len(d.Keys) > 0 {
 			d.recorded = recorded[rowKey(d.Dependency)]
 			d.id = g.main.id
 			found = append(found, d)
@@ -126,6 +132,10 @@ func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r 
 		return nil, c.err
 	}
 	rejected, err := s.rejectedBinaries(ctx, q, r)
+	pin := r.version.release
+	if len(rejected) > 0 && pin.IsPinned() && !pin.HasCommit(q.Commit) { // these may be the files of a later build that was not pushed
+		return nil, err
+	}
 	return slices.DeleteFunc(found, func(d *dependency) bool { return rejected[d.id] }), err
 }
 
@@ -153,8 +163,8 @@ func (r *report) addDependencies(found []*dependency) {
 	}
 }
 
-// dependencyOf collects the keys of a shipped binary that builds other than self serve.
-func (c *checker) dependencyOf(g *program, self buildName) *dependency {
+// dependencyOf collects the keys of a shipped binary that other versions than self serve, or packages that its release leaves out.
+func (c *checker) dependencyOf(g *program, self buildName, v *version) *dependency {
 	// The client chooses the names, so these limits ensure that a dependency fits into one command.
 	const maxName, maxKeys = 255, 16
 	d := &dependency{Dependency: catalog.Dependency{Name: render.Short(g.main.name, maxName), System: g.system, Arch: render.Short(g.arch, maxName)}}
@@ -176,7 +186,8 @@ func (c *checker) dependencyOf(g *program, self buildName) *dependency {
 			continue
 		}
 		from := buildName{served.from.Product, served.from.Version}
-		if from.product == self.product && catalog.VersionKey(from.product, from.version) == self.version {
+		sameVersion := from.product == self.product && catalog.VersionKey(from.product, from.version) == self.version
+		if sameVersion && !v.leavesOut(served.from.ID) {
 			continue
 		}
 		d.Keys = append(d.Keys, key)
@@ -214,8 +225,8 @@ func groupByProvider(found []*dependency) []api.ReleaseDependency {
 	return list
 }
 
-// checkDependencies reports recorded dependencies whose symbols someone has deleted. A check with shipped files examines those
-// files instead.
+// checkDependencies counts the recorded dependencies as shipped, and reports those whose symbols someone has deleted. A check with
+// shipped files examines those files instead.
 func (c *checker) checkDependencies(q api.ReleaseRequest) {
 	if len(q.Shipped) > 0 {
 		return
@@ -224,7 +235,13 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 	var shipped []*program
 	from := &content{Package: catalog.Package{Version: q.Version}}
 	for _, d := range recorded {
-		shipped = append(shipped, &program{platform: platform{d.System, d.Arch}, main: &part{from: from, path: d.Name, name: d.Name}})
+		p := &part{platform: platform{d.System, d.Arch}, from: from, path: d.Name, name: d.Name, stem: catalog.Stem(d.Name), wants: d.Keys}
+		shipped = append(shipped, &program{platform: p.platform, main: p, parts: []*part{p}})
+	}
+	for _, g := range unpaired(shipped, c.programs) {
+		if c.lookUpLines(g.main.wants) != nil {
+			c.unchanged = append(c.unchanged, g)
+		}
 	}
 	c.beginAssignment(shipped)
 	unscoped := checker{fsm: c.fsm.Within(catalog.Scope{})} // symbols that this reader may not see are not deleted
@@ -236,13 +253,13 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 		if p := c.trashedProvider(d.Keys); p != nil {
 			x.next = fmt.Sprintf("Run `symkeep package undelete %s` to restore %s %s, or push the symbols again.", p.ID, p.Product, p.Version)
 		}
-		file := "FILE" // lets files with the same provider share a gap
+		command := "symkeep release dependencies " + render.CommandLine(q.Product, q.Version)
 		if len(missing) == 1 {
-			file = dependencyID(d)
+			x.next += fmt.Sprintf(" If the version does not ship the file, run `%s --withdraw %s`.", command, dependencyID(d))
+		} else { // lets files with the same provider share a gap
+			x.next += fmt.Sprintf(" If the version does not ship a file, look up its ID with `%s`, and pass that to `--withdraw`.", command)
 		}
-		x.next += fmt.Sprintf(" If the version does not ship the file, run `symkeep release dependencies %s --withdraw %s`.",
-			render.CommandLine(q.Product, q.Version), file)
-		debugKeys := slices.DeleteFunc(d.Keys, func(k symid.Key) bool { return k.Artifact == symid.Executable })
+		debugKeys := slices.DeleteFunc(slices.Clone(d.Keys), func(k symid.Key) bool { return k.Artifact == symid.Executable })
 		c.addGapUnlessUpstream(x, d.Name, debugKeys)
 	}
 	c.err = cmp.Or(c.err, err, unscoped.err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 )
 
@@ -109,7 +110,7 @@ func (g *program) isFixedBy(o *program) bool {
 const (
 	failureAge  = 14 * 24 * time.Hour // the cluster stores the files of a failed package for this time
 	maxFailures = 20
-	maxRetries  = 200 // that one list skips, because a later retry has failed too
+	maxRetries  = 200 // open failures of each concern that a list examines, including those whose retry has failed too
 	maxFixers   = 50  // packages of other versions that may fix a failure: this many next ones, and this many newest ones
 )
 
@@ -122,78 +123,108 @@ type progress struct {
 	fixers   []*push
 	fixedBy  catalog.PackageID // the last fixer, once it is fixed
 	accepted uint64            // as in schema.ProductRow
+	concern  concern
 }
 
 // A history has the recent good packages of a product, ordered by id.
 type history struct {
-	product   string
-	all       []*push
-	byBranch  map[string][]*push
-	byVersion map[*version][]*push
+	product  string
+	byBranch map[string][]*push
+	versions map[*version]*version // copies of the versions that have a failure
 }
 
-// UnfixedFailures returns the pushes and the versions that need attention.
-func (s *Service) UnfixedFailures(ctx context.Context) (api.UnfixedFailures, error) {
-	out, err := s.unfixedPushes(ctx)
-	if err == nil {
-		out.Releases, err = s.incompleteReleases(ctx)
-	}
-	return out, err
+// An openFailure is a failed push that no later push has fixed.
+type openFailure struct {
+	*failure
+	version     string // catalog.VersionKey
+	needsAction bool
+	isLeftOut   bool // of the pinned release with its version
 }
 
-// unfixedPushes returns the recent failures that no later push has fixed. Unlike in CheckRelease, a push of a later version on the
-// same branch counts too.
+// unfixedPushes returns the newest open failures. If there are too many, it prefers those that need action.
 func (s *Service) unfixedPushes(ctx context.Context) (api.UnfixedFailures, error) {
-	out := api.UnfixedFailures{Packages: []catalog.Package{}}
-	s.progressMu.Lock()
-	defer s.progressMu.Unlock()
-	since := catalog.NewPackageID(time.Now().Add(-failureAge))
-	failed, err := s.recentFailures(ctx, since)
+	out := api.UnfixedFailures{Packages: []api.Failed{}}
+	open, err := s.openFailures(ctx)
 	if err != nil {
 		return out, err
 	}
-	maps.DeleteFunc(s.progress, func(id catalog.PackageID, _ *progress) bool { return id < since })
-	var open []*failure
+	if out.More = len(open) > maxFailures; out.More {
+		urgent := slices.DeleteFunc(slices.Clone(open), func(f openFailure) bool { return !f.needsAction })
+		others := slices.DeleteFunc(open, func(f openFailure) bool { return f.needsAction })
+		open = slices.Concat(urgent, others)[:maxFailures]
+		slices.SortFunc(open, func(a, b openFailure) int { return cmp.Compare(b.ID, a.ID) })
+	}
 	pins := s.pins()
-	for _, e := range slices.SortedFunc(maps.Keys(failed), func(a, b *push) int { return cmp.Compare(b.id, a.id) }) {
-		compared, err := s.compareFailure(ctx, e, failed[e])
-		if err != nil {
-			return out, err
-		}
-		f := compared.open
-		if f == nil {
-			continue
-		}
-		retried := slices.ContainsFunc(open, func(later *failure) bool { return later.repeats(f) })
-		if open = append(open, f); retried && len(open) < maxRetries {
-			continue
-		}
-		if out.More = len(out.Packages) == maxFailures; out.More {
-			break
-		}
+	for _, f := range open {
 		p, err := shown(f.Package, pins)
 		if err != nil {
 			return out, err
 		}
 		p.Platforms = platformsOf(f.missing)
-		out.Packages = append(out.Packages, p)
+		out.Packages = append(out.Packages, api.Failed{Package: p, NeedsAction: f.needsAction})
 	}
 	return out, nil
 }
 
-func (s *Service) recentFailures(ctx context.Context, since catalog.PackageID) (map[*push]*history, error) {
+// openFailures returns the failures that no later push has fixed, the newest first, without those whose retry has failed too. Unlike in
+// CheckRelease, a push of a later version on the same branch counts, except for a release.
+func (s *Service) openFailures(ctx context.Context) (open []openFailure, err error) {
+	s.progressMu.Lock()
+	defer s.progressMu.Unlock()
+	failed, err := s.recentFailures(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !access.ScopeOf(ctx).Limited() {
+		maps.DeleteFunc(s.progress, func(_ catalog.PackageID, p *progress) bool { return failed[p.failed] == nil })
+	}
+	examined := map[concern]int{}
+	for _, e := range slices.SortedFunc(maps.Keys(failed), func(a, b *push) int { return cmp.Compare(b.id, a.id) }) {
+		about := failed[e].versions[e.version].concernOf(e)
+		if examined[about] > maxRetries {
+			continue
+		}
+		compared, err := s.compareFailure(ctx, e, failed[e])
+		if err != nil {
+			return nil, err
+		}
+		if compared.open == nil {
+			continue
+		}
+		examined[about]++
+		f := openFailure{failure: new(*compared.open), version: e.version.name, needsAction: about.ofFailure().NeedsAction}
+		f.isLeftOut = failed[e].versions[e.version].leavesOut(e.id)
+		f.missing = slices.Clone(f.missing) // later comparisons change the original
+		isRetry := func(later openFailure) bool { return later.needsAction == f.needsAction && later.repeats(f.failure) }
+		if !slices.ContainsFunc(open, isRetry) {
+			open = append(open, f)
+		}
+	}
+	return open, nil
+}
+
+// recentFailures returns the failures that are listed until they are fixed: all failures of releases, and the recent ones of other builds.
+func (s *Service) recentFailures(ctx context.Context) (map[*push]*history, error) {
 	failed := map[*push]*history{}
 	return failed, s.withProducts(ctx, func(products map[string]*product) error {
+		recently := catalog.NewPackageID(time.Now().Add(-failureAge))
 		for _, p := range products {
-			h := &history{product: p.name, byBranch: map[string][]*push{}, byVersion: map[*version][]*push{}}
-			for _, e := range after(p.pushes, since) {
-				switch e.state {
-				case catalog.StateGood:
-					h.all, h.byBranch[e.branch] = append(h.all, e), append(h.byBranch[e.branch], e)
-				case catalog.StateFailed, catalog.StateStuck:
-					if failed[e] = h; h.byVersion[e.version] == nil {
-						h.byVersion[e.version] = slices.Clone(e.version.all)
-					}
+			h := &history{product: p.name, byBranch: map[string][]*push{}, versions: map[*version]*version{}}
+			add := func(e *push) {
+				if e.state == catalog.StateFailed || e.state == catalog.StateStuck {
+					failed[e], h.versions[e.version] = h, new(*e.version)
+				}
+			}
+			for _, e := range p.recentPushes() {
+				if e.isGood() {
+					h.byBranch[e.branch] = append(h.byBranch[e.branch], e)
+				} else if e.id >= recently || (e.isOnMain() && !e.isImported()) {
+					add(e)
+				}
+			}
+			for v := range p.pinnedReleases() {
+				for _, e := range v.pushes {
+					add(e)
 				}
 			}
 		}
@@ -207,10 +238,10 @@ func after(pushes []*push, id catalog.PackageID) []*push {
 	return pushes[at:]
 }
 
-// lacks reports whether a package has changed since it was good.
-func (h *history) lacks(e *push) bool {
-	rest := after(h.all, e.id)
-	return len(rest) == 0 || rest[0] != e
+// contains reports whether a list has a push in its current state.
+func contains(pushes []*push, e *push) bool {
+	rest := after(pushes, e.id)
+	return len(rest) > 0 && rest[0] == e
 }
 
 // compareFailure compares a failure with the later packages. The caller must hold progressMu.
@@ -219,25 +250,32 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 	if err != nil {
 		return nil, err
 	}
+	v := h.versions[e.version]
+	about := v.concernOf(e)
+	same, branch := after(v.all, e.id), after(h.byBranch[e.branch], e.id)
+	if about == concernsRelease {
+		same, branch = after(v.pushes, e.id), nil
+	}
+	hasChanged := func(fixer *push) bool { return !contains(same, fixer) && !contains(branch, fixer) }
 	p := s.progress[e.id]
-	if p == nil || p.failed != e || p.accepted != row.Accepted || slices.ContainsFunc(p.fixers, h.lacks) {
+	if p == nil || p.failed != e || p.concern != about || p.accepted != row.Accepted || slices.ContainsFunc(p.fixers, hasChanged) {
 		c, err := s.content(ctx, e.id)
 		if err != nil {
 			return nil, err
 		}
-		p = &progress{failed: e, job: newContent(c.Package, nil), open: newFailure(c), compared: map[catalog.PackageID]bool{}, accepted: row.Accepted}
+		p = &progress{failed: e, job: newContent(c.Package, nil), open: newFailure(c), compared: map[catalog.PackageID]bool{}, accepted: row.Accepted, concern: about}
 		s.progress[e.id] = p
 	}
 	if p.open == nil {
 		return p, nil
 	}
-	same, branch := after(h.byVersion[e.version], e.id), after(h.byBranch[e.branch], e.id)
 	n := min(len(branch), maxFixers)
 	for _, later := range slices.Concat(same[:min(len(same), maxPackages)], branch[:n], branch[len(branch)-n:]) {
 		if !later.isGood() || p.compared[later.id] || later.version.scheme == e.version.scheme && later.version.compare(e.version.rank) < 0 {
 			continue
 		}
-		if later.proposed && !e.proposed && later.version == e.version {
+		isSideBuild := (later.proposed && !e.proposed) || (about == concernsMain && !later.isOnMain())
+		if isSideBuild {
 			continue
 		}
 		c, err := s.content(ctx, later.id)
@@ -245,7 +283,7 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 			return nil, err
 		}
 		p.compared[later.id] = true
-		if !p.open.fixWith(c) {
+		if (about == concernsRelease && !v.mayReplace(c, p.job)) || !p.open.fixWith(c) {
 			continue
 		}
 		p.fixers = append(p.fixers, later)

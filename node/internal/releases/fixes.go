@@ -3,7 +3,6 @@ package releases
 import (
 	"context"
 	"errors"
-	"time"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
@@ -11,7 +10,7 @@ import (
 
 // FixesFailure reports whether a notification may call a good package "fixed". That is so if it completes the fix of a failed package,
 // unless the same job has another unfixed failure in this version. Failures that are deleted or too old to compare count as fixed by the
-// next good package.
+// next good package, except that only its own version fixes a release.
 func (s *Service) FixesFailure(ctx context.Context, p catalog.Package) (bool, error) {
 	if err := s.refresh(ctx, p.ID); err != nil {
 		return false, err
@@ -19,7 +18,7 @@ func (s *Service) FixesFailure(ctx context.Context, p catalog.Package) (bool, er
 	ctx = access.WithScope(ctx, catalog.Scope{Products: []string{p.Product}})
 	s.progressMu.Lock()
 	defer s.progressMu.Unlock()
-	failed, err := s.recentFailures(ctx, catalog.NewPackageID(time.Now().Add(-failureAge)))
+	failed, err := s.recentFailures(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -61,16 +60,20 @@ func (s *Service) followsForgottenFailure(p catalog.Package, recent map[*push]*h
 			return false, err
 		}
 	}
-	return previous != "", err
+	if previous == "" || err != nil {
+		return false, err
+	}
+	failed, err := s.fsm.Package(previous)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return false, nil
+	}
+	failed.Unpinned = false // a release that was given up is not fixed by the next one
+	sameVersion := catalog.VersionKey(p.Product, p.Version) == catalog.VersionKey(p.Product, failed.Version)
+	wasRelease := s.fsm.Settings().HasPinningTag(failed)
+	return (sameVersion || !wasRelease) && (failed.IsPullRequest() || !p.IsPullRequest()), err
 }
 
 // refresh reads a package into the index, because its verdict can be visible in the catalog before the event about it arrives.
 func (s *Service) refresh(ctx context.Context, id catalog.PackageID) error {
-	return s.withProducts(ctx, func(map[string]*product) error {
-		row, err := s.fsm.Package(id)
-		if err == nil {
-			s.index.put(row)
-		}
-		return err
-	})
+	return s.withProducts(ctx, func(map[string]*product) error { return s.index.reload(id) })
 }

@@ -27,6 +27,7 @@ func (c *checker) checkImage(g *program) {
 	x.text = "Only the debug file was pushed; the binary is missing."
 	x.next = "Push the binary too. Debuggers need it to unwind stacks."
 	x.old = old != nil
+	x.awaited = true
 	switch {
 	case hadImage:
 		name = old.main.name

@@ -18,26 +18,34 @@ type index struct {
 	changes   *raftfsm.Subscription
 	products  map[string]*product  // nil if the index has to be built
 	timelines map[string]*timeline // by product
+
+	settings     catalog.Settings // whose tag patterns have decided the members of releases
+	builds       int              // counts how often the index was built
+	dependencies int              // counts the changes of recorded dependencies
 }
 
 type product struct {
 	name     string
 	versions []*version // ordered by compareVersions
 	byName   map[string]*version
-	pushes   []*push       // ordered by id
-	verdict  uint64        // log index of the latest one
-	changes  int           // of its packages
-	alerts   *cachedAlerts // only if the checks are expensive
+	pushes   []*push // ordered by id
+	verdict  uint64  // log index of the latest one
+	changes  int     // of its packages
 }
 
 type version struct {
 	name string // catalog.VersionKey
 	rank
-	pushes []*push // ordered by id; at least one
-	all    []*push // also those of pull requests; see setPushes
+	pushes []*push // those that count, ordered by id; at least one
+	all    []*push // also the others; see setPushes and setMembers
+
+	release catalog.PinnedRelease // if it is pinned, pushes are its members
+	changes int                   // product.changes after the last change of its packages
 
 	track track              // only in a timeline
 	fixed *catalog.Baselines // only in the first version of a selection, if its baselines are fixed
+
+	otherBuild *content // only there too; see detectOtherBuild
 }
 
 // A push is a package in the index.
@@ -53,8 +61,7 @@ type push struct {
 	opened, verdict uint64 // log indexes; opened is 0 for an import, which has old builds
 	proposed        bool   // built for a pull request
 
-	tag, pin string // as in the row
-	unpinned bool   // as in the row
+	tag, pullRequest, pin string // as in the row
 }
 
 // spelling returns the name of a version as its first package has it.
@@ -68,6 +75,8 @@ func (p *product) position(v *version) int {
 }
 
 func (p *push) isGood() bool { return p.state == catalog.StateGood }
+
+func (p *push) isImported() bool { return p.opened == 0 }
 
 func comparePush(p *push, id catalog.PackageID) int { return cmp.Compare(p.id, id) }
 
@@ -88,10 +97,10 @@ func (v *version) isPullRequest() bool {
 	return slices.ContainsFunc(v.pushes, func(e *push) bool { return e.proposed })
 }
 
-// setPushes sets v.all and v.pushes. Pull requests often take their version from a file, so their builds count only if the version
-// has no others.
+// setPushes sets v.all and v.pushes for a version without a pin. Pull requests often take their version from a file, so their builds
+// count only if the version has no others.
 func (v *version) setPushes(all []*push) {
-	v.all, v.pushes = all, all
+	v.all, v.pushes, v.release = all, all, catalog.PinnedRelease{}
 	isProposed := func(e *push) bool { return e.proposed }
 	isRegular := func(e *push) bool { return !e.proposed && e.state != catalog.StateExpired }
 	if slices.ContainsFunc(all, isProposed) && slices.ContainsFunc(all, isRegular) {
@@ -102,27 +111,40 @@ func (v *version) setPushes(all []*push) {
 // update applies the changes of the catalog since the last call.
 func (x *index) update(ctx context.Context) error {
 	events, overflow := x.changes.Take()
-	if overflow || x.products == nil {
+	if overflow || x.products == nil || !x.settings.PinsSameTags(x.fsm.Settings()) {
 		return x.build(ctx)
 	}
 	for _, e := range events {
+		if e.Type == raftfsm.DependenciesChanged {
+			x.dependencies++
+		}
 		if !strings.HasPrefix(string(e.Type), "package-") {
 			continue
 		}
-		switch p, err := x.fsm.Package(e.Package); {
-		case err == nil:
-			x.put(p)
-		case !errors.Is(err, catalog.ErrNotFound):
-			x.products = nil
+		if err := x.reload(e.Package); err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return err
 		}
 	}
 	return nil
 }
 
+// reload reads a package into the index.
+func (x *index) reload(id catalog.PackageID) error {
+	row, err := x.fsm.Package(id)
+	if err == nil {
+		err = x.put(row)
+	}
+	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		x.products = nil
+	}
+	return err
+}
+
 func (x *index) build(ctx context.Context) error {
 	x.products = map[string]*product{}
 	x.timelines = map[string]*timeline{}
+	x.settings = x.fsm.Settings()
+	x.builds++
 	for row, err := range x.fsm.EachPackage(ctx, view.PackageFilter{}, "") {
 		if err != nil {
 			x.products = nil
@@ -139,11 +161,15 @@ func (x *index) build(ctx context.Context) error {
 	for _, t := range x.timelines {
 		t.sort()
 	}
+	pins := x.fsm.Pins(x.settings)
 	for _, p := range x.products {
 		slices.Reverse(p.pushes)
 		for _, v := range p.byName {
 			slices.Reverse(v.all)
-			v.setPushes(v.all)
+			if err := x.setMembers(p, v, pins, nil); err != nil {
+				x.products = nil
+				return err
+			}
 			p.versions = append(p.versions, v)
 		}
 		slices.SortFunc(p.versions, compareVersions)
@@ -166,13 +192,14 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 	}
 	p.verdict = max(p.verdict, row.VerdictIndex)
 	p.changes++
+	v.changes = p.changes
 	return p, pushOf(row, v)
 }
 
 func pushOf(row catalog.Package, v *version) *push {
 	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
 		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.IsPullRequest(),
-		tag: row.Labels[catalog.LabelTag], pin: row.Pin, unpinned: row.Unpinned}
+		tag: row.Labels[catalog.LabelTag], pullRequest: row.Labels[catalog.LabelChange], pin: row.Pin}
 	if !row.Imported() {
 		e.opened = row.OpenedIndex
 	}
@@ -180,7 +207,7 @@ func pushOf(row catalog.Package, v *version) *push {
 }
 
 // put adds, replaces or removes a package. That may move its version.
-func (x *index) put(row catalog.Package) {
+func (x *index) put(row catalog.Package) error {
 	if wasGood(row) {
 		x.timelineOf(row.Product).put(row)
 	}
@@ -190,7 +217,10 @@ func (x *index) put(row catalog.Package) {
 		p.versions = deleteSorted(p.versions, v, compareVersions)
 	}
 	p.pushes = withPush(p.pushes, e)
-	v.setPushes(withPush(v.all, e))
+	v.all = withPush(slices.Clone(v.all), e)
+	if err := x.setMembers(p, v, x.fsm.Pins(x.settings), &row); err != nil {
+		return err
+	}
 	switch {
 	case len(p.pushes) == 0:
 		delete(x.products, p.name)
@@ -199,6 +229,7 @@ func (x *index) put(row catalog.Package) {
 	default:
 		p.versions = insertSorted(p.versions, v, compareVersions)
 	}
+	return nil
 }
 
 func withPush(list []*push, e *push) []*push {

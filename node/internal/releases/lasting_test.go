@@ -241,8 +241,8 @@ func TestLatestAndScopes(t *testing.T) {
 	w.play(t, "old", "1 good a-, 2 good a-")
 	w.play(t, "new", "1 good a, 2 good a-")
 	w.play(t, "accepted", "1 good a-, accept a")
-	if got, err := w.UnfixedFailures(t.Context()); err != nil || len(got.Releases) != 1 || got.Releases[0].Product != "new" {
-		t.Errorf("UnfixedFailures = %+v, %v, want the product new", got, err)
+	if got, err := w.UnfixedFailures(t.Context()); err != nil || len(got.Releases) != 2 || got.Releases[0].Product != "new" {
+		t.Errorf("UnfixedFailures = %+v, %v, want the products new and old", got, err)
 	}
 	limited := access.WithScope(t.Context(), catalog.Scope{Products: []string{"old"}})
 	if got, err := w.Acceptances(limited, "accepted"); !errors.Is(err, catalog.ErrNotFound) {

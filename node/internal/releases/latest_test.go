@@ -12,7 +12,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// alerts returns the versions of a product that need attention, separated by spaces.
+// alerts returns the versions of a product that UnfixedFailures lists, separated by spaces.
 func (w *world) alerts(t *testing.T, product string) string {
 	t.Helper()
 	got, err := w.UnfixedFailures(access.WithScope(t.Context(), catalog.Scope{Products: []string{product}}))
@@ -41,9 +41,9 @@ func TestLatestVersionAndAlerts(t *testing.T) {
 			{"56 good a b, 57 good a pr=7", "56", ""},
 			{"56 good a b, 57 good a pr=7, 57 good a", "57", "57"},
 			{"56 good a pr=7, 57 good a- pr=7", "57", ""},
-			{"1.0 good a b, 1.1 good a, 62 good a b, 1.0 good a b pr=7", "62", ""},
+			{"1.0 good a b, 1.1 good a, 62 good a b, 1.0 good a b pr=7", "62", "1.1"},
 			{"1.0.1 good a b, 1.1.0-nightly.1 good a b, 1.0.2 good a tag=v1.0.2", "1.1.0-nightly.1", "1.0.2"},
-			{"1.0.1 good a b, 1.1.0-nightly.1 good a b, 1.0.2 good a tag=test", "1.1.0-nightly.1", ""},
+			{"1.0.1 good a b, 1.1.0-nightly.1 good a b, 1.0.2 good a branch=topic", "1.1.0-nightly.1", ""},
 			{"1.0.1 good a b, 1.0.2 good a tag=v1.0.2, 1.0.2 good b, 62 good a b", "62", ""},
 			{"1.0 good a b, 1.1 failed b tag=v1.1, 1.1 good a, 1.2 good a b", "1.2", "1.1"},
 			{"1.0 good a b, 1.1 good a tag=v1.1, 1.2 good a b c- tag=v1.2", "1.2", "1.2 1.1"},
@@ -66,7 +66,8 @@ func TestAlertsFollowPins(t *testing.T) {
 	w.at = time.Now().Add(-failureAge - time.Hour)
 	w.play(t, "app", "1 good a b, 2 good a tag=v2")
 	w.at = time.Now()
-	tagged, untagged := w.push("app", "3 good a b c- tag=v3"), w.push("app", "4 good a b c d-")
+	tagged := w.push("app", "3 good a b c- tag=v3")
+	w.push("app", "4 good a b c d-")
 	w.push("app", "5 good a b c d")
 	want := func(after, alerts string) {
 		t.Helper()
@@ -74,11 +75,11 @@ func TestAlertsFollowPins(t *testing.T) {
 			t.Errorf("alerts after %s = %q, want %q", after, got, alerts)
 		}
 	}
-	want("the pushes", "3")
-	w.Apply(raftfsm.PinPackage{Package: untagged, Pinned: true})
-	want("pinning", "4 3")
+	want("the pushes", "3 2")
+	w.Apply(raftfsm.PinRelease{Product: "app", Version: "4"})
+	want("pinning", "4 3 2")
 	w.Apply(raftfsm.PinPackage{Package: tagged})
-	want("unpinning", "4")
-	w.play(t, "app", "accept d")
+	want("unpinning", "4 2")
+	w.play(t, "app", "accept d, accept b")
 	want("accepting", "")
 }

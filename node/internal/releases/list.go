@@ -37,15 +37,11 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 			}
 			rows = append(rows, r)
 		})
-		pins := s.pins()
 		for _, r := range rows {
-			summary := r.summary()
-			pinned, unpinned, pinErr := s.splitByPin(r.product.name, r.version, pins)
-			summary.Pins = new(api.CountPins(pinned, unpinned))
-			page.Releases = append(page.Releases, summary)
+			page.Releases = append(page.Releases, s.summary(r))
 			l := s.lineageOf(r.product)
 			selected = append(selected, l.selection(r.version))
-			err = cmp.Or(err, pinErr, l.err)
+			err = cmp.Or(err, l.err)
 		}
 		return err
 	})
@@ -68,6 +64,9 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 
 func (s *Service) checkRow(ctx context.Context, row *api.ReleaseSummary, selected selection, known records) error {
 	r, err := s.check(ctx, selected, api.ReleaseRequest{Product: row.Product, Version: row.Version, NoFetch: true}, known)
+	if err == nil && len(r.Gaps) > 0 {
+		r.Attention, err = s.attentionOf(ctx, row.Product, selected[0].name)
+	}
 	row.SetResult(r)
 	return err
 }
@@ -79,10 +78,13 @@ type listRow struct {
 
 func (r listRow) newest() catalog.PackageID { return r.version.pushes[len(r.version.pushes)-1].id }
 
-func (r listRow) summary() api.ReleaseSummary {
+// summary returns a row without the result of its check. The caller must hold the index lock.
+func (s *Service) summary(r listRow) api.ReleaseSummary {
 	p, v := r.product, r.version
+	newest := v.pushes[len(v.pushes)-1]
 	return api.ReleaseSummary{
-		Product: p.name, Version: v.spelling(), Versions: len(p.versions), Packages: len(v.pushes), PushedAt: r.newest().Time().UTC(), Deleted: v.isDeleted(),
+		Product: p.name, Version: v.spelling(), Versions: len(p.versions), Packages: len(v.pushes), PushedAt: newest.id.Time().UTC(),
+		Deleted: v.isDeleted() && !v.release.IsPinned(), Branch: newest.branch, PullRequest: newest.pullRequest, Pins: new(s.countPins(v)),
 	}
 }
 

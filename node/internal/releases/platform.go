@@ -141,18 +141,8 @@ func refineSystems(parts []part, labels map[string]string) {
 	}
 }
 
-// serialLabel matches NAME=VALUE if it counts runs or machines, or has a long number, a hash or a date. os=debian-12 and jdk=17 do not match.
-var serialLabel = regexp.MustCompile(`(?i)(^|[-_.])(run|build|pipeline|attempt|ci|date|time|rev|revision|changelist|agent|runner|host|(build|run|job)?(id|no|number))=.*\d|` +
-	`^job=\d+$|=.*(\d{5}|[0-9a-f]{7}|\d{4}-\d\d|[#/=]\d+/?$)`)
-
-// variantOf returns the labels that tell the jobs of a build apart. It omits numbers and ids, which differ if a job is repeated.
-func variantOf(p catalog.Package) map[string]string {
-	labels := p.BuildLabels()
-	maps.DeleteFunc(labels, func(name, value string) bool {
-		return name == labelIgnore || name != "os" && name != "platform" && name != "target" && serialLabel.MatchString(name+"="+value)
-	})
-	return labels
-}
+// variantOf returns the labels that tell the jobs of a build apart.
+func variantOf(p catalog.Package) map[string]string { return p.JobLabels() }
 
 // variantText returns a text such as " with edition=pro", or "" for no labels.
 func variantText(labels map[string]string) string {
@@ -163,14 +153,7 @@ func variantText(labels map[string]string) string {
 }
 
 // sameVariant reports whether no label shows that two packages come from different jobs.
-func (c *content) sameVariant(o *content) bool {
-	for name, value := range c.variant {
-		if other, ok := o.variant[name]; ok && other != value {
-			return false
-		}
-	}
-	return true
-}
+func (c *content) sameVariant(o *content) bool { return catalog.MayBeSameJob(c.variant, o.variant) }
 
 // otherJob reports whether a CI system has given the jobs of two packages different names.
 func (c *content) otherJob(o *content) bool { return c.job != o.job && c.job != "" && o.job != "" }

@@ -12,9 +12,6 @@ import (
 	"symkeep/internal/render"
 )
 
-// labelIgnore has patterns like those of api.ReleaseRequest.Ignore, with commas between them. They apply to the version of the package.
-const labelIgnore = "release-ignore"
-
 // A gap is an api.ReleaseGap without its files.
 type gap struct {
 	kind            api.GapKind
@@ -24,6 +21,7 @@ type gap struct {
 	ignored         bool
 	accepted, after string // as in api.ReleaseGap
 	old             bool   // the previous version has the gap too, or may have it
+	awaited         bool   // as in api.ReleaseGap
 	folder          string // of the file, if only its name is reported
 	inside          string // as api.ReleaseGap.Folder
 }
@@ -133,13 +131,15 @@ func (r *report) addNote(g gap, file string) {
 
 func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.ReleaseGap {
 	fullPath := path.Join(g.folder, file)
-	g.folder = ""
+	awaited := g.awaited && g.next != ""
+	g.folder, g.awaited = "", false
 	at, ok := r.position[g]
 	if !ok {
 		at, r.position[g] = len(list), len(list)
 		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next, Ignored: g.ignored,
-			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted, Folder: g.inside})
+			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted, Folder: g.inside, Awaited: true})
 	}
+	list[at].Awaited = list[at].Awaited && awaited
 	if file != "" {
 		list[at].Files = append(list[at].Files, file)
 	}

@@ -4,9 +4,11 @@
 // The package uses these terms:
 //   - A part is a binary or debug file, or one slice of a universal binary.
 //   - A program is one build of an executable or library: all parts with the same ID.
+//   - The members of a pinned release are the only pushes that count for it; see members.go.
 //   - A gap is a problem that makes a version incomplete. check.go finds them.
 //   - The baselines of a version are the earlier versions that it is compared with. lineage.go chooses them.
 //   - A lasting gap is one that later versions inherit from their baselines; see lasting.go.
+//   - A version or a failed push needs action if it is shown in red. attention.go decides that.
 //   - An acceptance is a user's decision to tolerate a gap; see accept.go.
 package releases
 
@@ -53,6 +55,7 @@ type Service struct {
 
 	cacheMu sync.Mutex
 	cache   lru.Map[catalog.PackageID, *content]
+	results lru.Map[resultKey, cachedResult]
 }
 
 // New returns a Service. behind waits until the catalog is up to date, or else returns why it may not be.
@@ -132,41 +135,14 @@ func (s *Service) acquireCheckSlot(ctx context.Context) (done func(), err error)
 
 // shown returns a row as lists of the API have it.
 func shown(p catalog.Package, pins *view.Pins) (catalog.Package, error) {
-	pin, err := pins.Of(p)
+	p, err := pins.Describe(p)
 	p.IdempotencyKey = "" // only the agent that opened the package may know the key
-	p.Findings, p.Pin, p.BuiltAt = nil, pin, p.TransactionTime()
+	p.Findings, p.BuiltAt = nil, p.TransactionTime()
 	return p, err
 }
 
 // pins returns the current pins, for one request.
 func (s *Service) pins() *view.Pins { return s.fsm.Pins(s.fsm.Settings()) }
-
-// splitByPin splits the good packages of a version by whether they are pinned.
-func (s *Service) splitByPin(product string, v *version, pins *view.Pins) (pinned, unpinned []catalog.PackageID, err error) {
-	release, err := pins.Release(catalog.Package{Product: product, Version: v.spelling()})
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, e := range v.pushes {
-		if !e.isGood() {
-			continue
-		}
-		pin := e.pin
-		if pin == "" && (release.IsPinned() || e.tag != "") {
-			row, readErr := s.fsm.Package(e.id)
-			pin, err = pins.Of(row)
-			if err := errors.Join(readErr, err); err != nil {
-				return nil, nil, err
-			}
-		}
-		if pin != "" {
-			pinned = append(pinned, e.id)
-		} else {
-			unpinned = append(unpinned, e.id)
-		}
-	}
-	return pinned, unpinned, nil
-}
 
 // content returns a package in its current state.
 func (s *Service) content(ctx context.Context, id catalog.PackageID) (*content, error) {

@@ -133,7 +133,13 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 		return
 	case debug != nil:
 		x.text = "The shipped file is from " + debug.from.Product + " " + debug.from.Version + "."
-		if row := c.rows[g.String()]; at < 0 && (debug.from.Product != c.Product || row != nil && row.Programs > 0) {
+		row := c.rows[g.String()]
+		isComponent := at < 0 && (debug.from.Product != c.Product || row != nil && row.Programs > 0)
+		if c.version.leavesOut(debug.from.ID) {
+			x.text = "The shipped file is from " + describeBuild(debug.from) + ", which is not part of the pinned release."
+			isComponent = c.rivalBuildOf(g) == nil
+		}
+		if isComponent {
 			c.unchanged = append(c.unchanged, g)
 			c.checkHidden(g)
 			c.checkUnchangedImage(g, debug)

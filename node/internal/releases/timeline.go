@@ -70,7 +70,7 @@ func (t *timeline) put(row catalog.Package) {
 	if v := t.byName[catalog.VersionKey(row.Product, row.Version)]; v != nil {
 		t.byRank = deleteSorted(t.byRank, v, compareVersions)
 		t.byAge = deleteSorted(t.byAge, v, compareAges)
-		v.all = slices.DeleteFunc(v.all, func(e *push) bool { return e.id == row.ID })
+		v.all = slices.DeleteFunc(slices.Clone(v.all), func(e *push) bool { return e.id == row.ID })
 	}
 	v := t.add(row)
 	v.sortByVerdict()

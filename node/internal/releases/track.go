@@ -39,8 +39,7 @@ func timelineRank(name string) rank {
 // branches count as the main branch. Hashes and words such as "beta" or "build" are not flavors.
 func trackOf(v *version) (t track) {
 	first := v.pushes[0]
-	onFeatureBranch := first.tag == "" && !releaseBranch().MatchString(first.branch)
-	if first.proposed || onFeatureBranch {
+	if !first.isOnMain() {
 		t.branch = first.branch
 	}
 	flavor := flavorWord().FindAllString(hexWord().ReplaceAllString(v.suffix, ""), -1)
@@ -50,6 +49,11 @@ func trackOf(v *version) (t track) {
 	})
 	t.flavor = strings.Join(flavor, " ")
 	return t
+}
+
+// isOnMain reports whether a build can be a baseline for all branches.
+func (e *push) isOnMain() bool {
+	return !e.proposed && (e.tag != "" || e.branch == "" || releaseBranch().MatchString(e.branch))
 }
 
 // continues reports whether a version on track t normally builds on one on the earlier track.

@@ -10,6 +10,7 @@ import (
 )
 
 func TestBaselines(t *testing.T) {
+	fsm := newWorld(t).FSM
 	for _, tt := range []struct{ pushed, version, want string }{ // @ precedes a branch, # stands for @, and ! marks a failed push
 		{"2.10 2.8 2.9", "2.10", "2.9"},
 		{"2.10 2.9", "2.9", ""},
@@ -48,7 +49,7 @@ func TestBaselines(t *testing.T) {
 		{"9@main 11@main 10@topic", "11", "9"},
 		{"1.0.0@main 2.0.0@stable 3.0.0@main", "3.0.0", "2.0.0"},
 	} {
-		x := index{products: map[string]*product{}, timelines: map[string]*timeline{}}
+		x := index{fsm: fsm, products: map[string]*product{}, timelines: map[string]*timeline{}}
 		for i, text := range strings.Fields(tt.pushed) {
 			name, branch, _ := strings.Cut(strings.TrimSuffix(text, "!"), "@")
 			p := catalog.Package{ID: catalog.NewPackageID(time.Unix(int64(i), 0)), Version: strings.ReplaceAll(name, "#", "@"), State: catalog.StateGood, Labels: map[string]string{"branch": branch}}
@@ -56,7 +57,9 @@ func TestBaselines(t *testing.T) {
 			if strings.HasSuffix(text, "!") {
 				p.State = catalog.StateFailed
 			}
-			x.put(p)
+			if err := x.put(p); err != nil {
+				t.Fatal(err)
+			}
 		}
 		var got []string
 		p := x.products[""]

@@ -1,5 +1,5 @@
 // Package pins reads pinned releases from the catalog, for both the state machine and the views. A release is pinned by its record,
-// by the tags of its packages, or by both. catalog.PinnedRelease decides which packages it includes.
+// by the tags of its packages, or by both. Members decides which packages it includes.
 package pins
 
 import (
@@ -87,8 +87,9 @@ func (v Version) WithTags(tx *bolt.Tx, settings catalog.Settings, release catalo
 
 // HasMember reports whether a release includes any package of the version.
 func (v Version) HasMember(tx *bolt.Tx, release catalog.PinnedRelease) bool {
+	members := Members{Release: release}
 	for r := range v.Packages(tx) {
-		if release.Includes(r.Package) {
+		if members.Includes(tx, r.Package) {
 			return true
 		}
 	}

@@ -19,6 +19,16 @@ func Checkout(ctx context.Context, commit string) (repository, folder string) {
 	return webAddress(git(ctx, "config", "--get", "remote.origin.url")), folder
 }
 
+// Head returns the commit of the Git checkout in the current directory, and the web address of its remote origin. Both are empty if
+// Git is not installed or there is no checkout.
+func Head(ctx context.Context) (commit, repository string) {
+	commit = git(ctx, "rev-parse", "--verify", "--quiet", "HEAD")
+	if commit == "" {
+		return "", ""
+	}
+	return commit, webAddress(git(ctx, "config", "--get", "remote.origin.url"))
+}
+
 // webAddress returns the page of a repository by the URL of its remote, without user and password. It is empty for a folder.
 func webAddress(remote string) string {
 	remote = userInURL().ReplaceAllString(remote, "$1")

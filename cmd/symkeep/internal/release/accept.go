@@ -74,7 +74,7 @@ func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exc
 	if err != nil {
 		return err
 	}
-	r, err := ask(ctx, &s.servers, api.ReleaseRequest{Product: q.Product, Version: q.Version, Shipped: shipped})
+	r, err := ask(ctx, &s.servers, api.ReleaseRequest{Product: q.Product, Version: q.Version, Shipped: shipped, Commit: checkedOutCommit(ctx)})
 	if err != nil {
 		return err
 	}
@@ -112,6 +112,9 @@ func (s *session) printChange(done string, changed api.Acceptances, err error) e
 			return render.Wrap(w, "", "nothing to accept")
 		}
 		err := render.Wrap(w, "", done+": "+render.FirstOf(names, maxNames))
+		if changed.Reach != "" {
+			err = errors.Join(err, render.Wrap(w, "", changed.Reach))
+		}
 		for _, m := range changed.Matches {
 			head := ""
 			if m.Gaps == 0 {

@@ -7,13 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -44,11 +47,14 @@ func Command(env ops.Env) *cobra.Command {
 			if q.Shipped, err = readShipped(cmd.Context(), args[2:], exclude, env.Stderr); err != nil {
 				return err
 			}
+			if len(q.Shipped) > 0 {
+				q.Commit = checkedOutCommit(cmd.Context())
+			}
 			r, err := checkAndRecord(cmd.Context(), &servers, q, env.Stderr)
 			if err != nil {
 				return err
 			}
-			if err := (ops.Printer{Env: env, JSON: json}).Print(r, func(w io.Writer) error { return write(w, r) }); err != nil {
+			if err := (ops.Printer{Env: env, JSON: json}).Print(r, func(w io.Writer) error { return write(w, r, acceptAllCommand(args, exclude)) }); err != nil {
 				return err
 			}
 			return exitStatus(r)
@@ -63,6 +69,24 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringArrayVar(&exclude, "exclude", nil, "skip files and directories that match this `GLOB`, such as '*.7z'; may be repeated")
 	return ops.Group("release", "check releases for missing debug symbols", c, listCommand(env), acceptCommand(env), acceptedCommand(env), withdrawCommand(env),
 		dependenciesCommand(env))
+}
+
+// checkedOutCommit returns the commit of the CI job, or else that of the Git checkout. It is empty if neither is known.
+func checkedOutCommit(ctx context.Context) string {
+	if commit := ci.Detect(os.Getenv).Commit; commit != "" {
+		return commit
+	}
+	commit, _ := ci.Head(ctx)
+	return commit
+}
+
+// acceptAllCommand returns the command that accepts the gaps which a check with the same arguments finds.
+func acceptAllCommand(args, exclude []string) string {
+	words := slices.Concat([]string{args[0], "--all"}, args[1:])
+	for _, glob := range exclude {
+		words = append(words, "--exclude", glob)
+	}
+	return "symkeep release accept " + render.CommandLine(words...)
 }
 
 // ask prefers the answer of a node that is up to date, and skips nodes of former versions.

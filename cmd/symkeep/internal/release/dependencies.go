@@ -26,7 +26,10 @@ func checkAndRecord(ctx context.Context, servers *ops.Servers, q api.ReleaseRequ
 	if err != nil {
 		return r, err
 	}
-	if len(r.Dependencies) == 0 && slices.ContainsFunc(r.Notes, isFromOtherBuild) {
+	if r.OtherBuild != "" {
+		return r, nil
+	}
+	if len(r.Dependencies) == 0 && !r.PinnedRelease && slices.ContainsFunc(r.Notes, isFromOtherBuild) {
 		warnUnprotected(warnings, r, "other builds", errServerTooOld)
 		return r, nil
 	}

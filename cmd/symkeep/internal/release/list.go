@@ -21,7 +21,8 @@ func listCommand(env ops.Env) *cobra.Command {
 		Long: "List a product's versions, highest first, to see which are complete and which are pinned. Without\n" +
 			"PRODUCT, list the latest version of each product.\n\n" +
 			"STATUS is the result of `release check` without shipped files, and doesn't affect the exit status.\n" +
-			"PIN shows whether the version's good packages are protected from deletion.",
+			"A release or the newest build of main needs action if it has gaps that no running job can close.\n" +
+			"PIN shows whether the version's packages are protected from deletion.",
 		Example: "  symkeep release list shop\n  symkeep release list shop --search 2.3",
 		Args:    ops.Args(0, 1, "at most one PRODUCT"),
 	}
@@ -99,19 +100,24 @@ func writeList(w io.Writer, list api.ReleasesPage) error {
 	if len(list.Releases) == 0 {
 		return render.Wrap(w, "", "no versions found")
 	}
-	rows := [][]string{{"PRODUCT", "VERSION", "STATUS", "PIN", "PACKAGES", "PUSHED"}}
+	rows := [][]string{{"PRODUCT", "VERSION", "STATUS", "PIN", "PACKAGES", "PUSHED", "BRANCH"}}
 	for _, r := range list.Releases {
 		status := "complete"
-		if r.Deleted {
+		switch {
+		case r.Deleted:
 			status = "deleted"
-		} else if r.Gaps > 0 {
+		case r.InProgress:
+			status = "in progress: " + render.Count(r.Gaps, "gap")
+		case r.NeedsAction:
+			status = "incomplete: " + render.Count(r.Gaps, "gap") + ", needs action"
+		case r.Gaps > 0:
 			status = "incomplete: " + render.Count(r.Gaps, "gap")
 		}
 		pin := "unknown"
 		if r.Pins != nil {
 			pin = render.OrDash(render.Pins(*r.Pins))
 		}
-		rows = append(rows, []string{r.Product, r.Version, status, pin, render.Number(r.Packages), render.Stamp(r.PushedAt)})
+		rows = append(rows, []string{r.Product, r.Version, status, pin, render.Number(r.Packages), render.Stamp(r.PushedAt), render.OrDash(render.Branch(r))})
 	}
 	if err := render.Table(w, rows, "PACKAGES", "PUSHED"); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // Bounds of the files that the text lists for one gap, and for one note.
 const maxNames, maxNoteNames = 20, 5
 
-func write(out io.Writer, r api.Release) error {
+func write(out io.Writer, r api.Release, acceptAll string) error {
 	var b bytes.Buffer
 	w := render.Like(out, &b, 0)
 	compared := "not compared with another version"
@@ -38,10 +38,14 @@ func write(out io.Writer, r api.Release) error {
 	writeGaps(w, "gap   ", r.Gaps, len(r.Compared) > 0)
 	fmt.Fprintln(w)
 	writeDependencies(w, r)
-	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) {
-		render.Wrap(w, "", "To accept a gap, run `symkeep release accept "+render.CommandLine(r.Product)+" PATTERN`. See its --help for other options.")
+	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) && r.OtherBuild == "" {
+		render.Wrap(w, "", "If the gaps are intended, run `"+acceptAll+"`.")
 	}
-	switch name, commits := r.Product+" "+r.Version, render.Commits(r); {
+	name := r.Product + " " + r.Version
+	if r.OtherBuild != "" {
+		name = "this build of " + name + ", which is not the pinned release,"
+	}
+	switch commits := render.Commits(r); {
 	case r.Behind != "":
 		render.Wrap(w, "no verdict: ", "this result may be out of date: "+r.Behind)
 	case r.Complete && commits != "":

@@ -1,0 +1,178 @@
+package releases
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
+)
+
+func gapsText(r api.Release) (text string) {
+	for _, g := range r.Gaps {
+		text += fmt.Sprint(g.Kind, g.Files)
+	}
+	return text
+}
+
+func (w *world) mustCheck(t *testing.T, q api.ReleaseRequest) api.Release {
+	t.Helper()
+	r, err := w.CheckRelease(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// TestOnlyMembersCount lists after each history which of its pushes the pin protects, and the gaps of version 1.
+func TestOnlyMembersCount(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	const release, later = " tag=v1 commit=aaaaaaa", " branch=main commit=bbbbbbb"
+	for _, tt := range []struct{ pushes, pinned, gaps string }{
+		{"1 good a-" + release + ", 1 good a" + later, "yn", "no-lines[a]"},
+		{"1 failed a" + release + ", 1 good a" + later, "yn", "push-failed[a]"},
+		{"1 good a" + release + ", 1 failed a" + later + ", 1 good b-" + later + ", 1 open c" + later, "ynnn", ""},
+		{"1 good a-" + release + ", 1 good b release-ignore=a" + later, "yn", "no-lines[a]"},
+		{"1 failed a" + release + ", 1 good a commit=aaaaaaa", "yy", ""},
+		{"1 good a-" + release + ", 1 good a tag=v1 commit=bbbbbbb", "yy", ""},
+		{"1 good a" + release + ", 1 expired b commit=aaaaaaa, 1 expired c" + later, "ynn", "push-failed[b]"},
+		{"1 good a- commit=aaaaaaa, 1 good a" + later, "nn", ""},
+		{"1 good a-" + release + ", 1 good a", "yy", ""},
+
+		// An inferred commit excludes only a push that the release has rebuilt.
+		{"1 good a- tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb, 1 good a" + later, "ynn", "no-lines[a]"},
+		{"1 good a" + release + ", 1 failed a HEAD=bbbbbbb", "yn", ""},
+		{"1 failed a tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb", "yn", "push-failed[a]"},
+		{"1 good lib HEAD=bbbbbbb, 1 good a tag=v1 HEAD=aaaaaaa, 1 good tool commit=ccccccc", "yyy", ""},
+		{"1 good a HEAD=bbbbbbb edition=free, 1 good a tag=v1 HEAD=aaaaaaa edition=pro", "yy", ""},
+		{"1 good a tag=v1 HEAD=aaaaaaa build=57, 1 good a HEAD=bbbbbbb build=58", "yn", ""},
+		{"1 good a- tag=v1 HEAD=aaaaaaa, 1 good a b HEAD=bbbbbbb release-ignore=a", "yy", "no-lines[a]"},
+		{"1 failed a tag=v1 HEAD=aaaaaaa, 1 good a b HEAD=bbbbbbb", "yy", "push-failed[a]"},
+
+		// A member in the trash.
+		{"1 good a" + release + ", 1 deleted b", "yy", "deleted[b]"},
+		{"1 good a" + release + ", 1 deleted b, 1 good b", "yyy", ""},
+		{"1 deleted b, 1 good a" + release, "ny", ""},
+		{"1 good a, 1 deleted b", "nn", ""},
+	} {
+		var ids []catalog.PackageID
+		for text := range strings.SplitSeq(tt.pushes, ", ") {
+			ids = append(ids, w.push(tt.pushes, text))
+			w.mustCheck(t, api.ReleaseRequest{Product: tt.pushes, Version: "1"}) // so that the index is updated step by step
+		}
+		pinned := ""
+		for _, id := range ids {
+			row, _ := w.FSM.Package(id)
+			pin, _ := w.pins().Of(row)
+			pinned += map[bool]string{true: "y", false: "n"}[pin != ""]
+		}
+		updated := gapsText(w.mustCheck(t, api.ReleaseRequest{Product: tt.pushes, Version: "1"}))
+		w.index.products = nil
+		rebuilt := gapsText(w.mustCheck(t, api.ReleaseRequest{Product: tt.pushes, Version: "1"}))
+		if pinned != tt.pinned || updated != tt.gaps || rebuilt != tt.gaps {
+			t.Errorf("after %s: pinned %s with the gaps %q, and %q after a restart, want %s with %q", tt.pushes, pinned, updated, rebuilt, tt.pinned, tt.gaps)
+		}
+	}
+}
+
+// pushBuild pushes one new binary, and returns it.
+func (w *world) pushBuild(product, version, name string, labels ...string) catalog.File {
+	w.at = w.at.Add(time.Second)
+	binary := w.elf(name)
+	files := []catalog.File{binary}
+	if !strings.HasSuffix(name, "-") {
+		files = append(files, asDebugFile(binary))
+	}
+	byName := map[string]string{}
+	for _, label := range labels {
+		key, value, _ := strings.Cut(label, "=")
+		byName[key] = value
+	}
+	w.addPackage(product, version, "good", byName, files)
+	return binary
+}
+
+func (w *world) record(t *testing.T, q api.ReleaseRequest) (files []string) {
+	t.Helper()
+	if _, err := w.RecordDependencies(t.Context(), q); err != nil {
+		t.Fatal(err)
+	}
+	all, _ := w.FSM.Dependencies(q.Product, q.Version)
+	for _, d := range all {
+		files = append(files, d.Name)
+	}
+	slices.Sort(files)
+	return files
+}
+
+func TestComponentFromEarlierCommit(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.push("shop", "0 good shop libpay.so")
+	library := w.pushBuild("shop", "1", "libpay.so", "commit=aaaaaaa")
+	program := w.pushBuild("shop", "1", "shop", "commit=bbbbbbb", "tag=v1")
+	plain := api.ReleaseRequest{Product: "shop", Version: "1"}
+	if got := gapsText(w.mustCheck(t, plain)); got != "not-pushed[libpay.so]" {
+		t.Errorf("gaps while nothing protects the library = %q", got)
+	}
+	shipped := api.ReleaseRequest{Product: "shop", Version: "1", Shipped: []catalog.File{program, library}}
+	if got := w.record(t, shipped); !slices.Equal(got, []string{"libpay.so"}) {
+		t.Errorf("dependencies = %q, want the library", got)
+	}
+	for _, q := range []api.ReleaseRequest{plain, shipped} {
+		if r := w.mustCheck(t, q); !r.Complete || r.OtherBuild != "" {
+			t.Errorf("with %d shipped files: gaps %q, other build %q", len(q.Shipped), gapsText(r), r.OtherBuild)
+		}
+	}
+}
+
+func TestCheckOfLaterBuild(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.pushBuild("game", "1", "game-", "commit=aaaaaaa", "tag=v1")
+	engine := w.pushBuild("engine", "101", "libengine.so")
+	later := w.pushBuild("game", "1", "game", "commit=bbbbbbb")
+	q := api.ReleaseRequest{Product: "game", Version: "1", Shipped: []catalog.File{later, engine}}
+	if r := w.mustCheck(t, q); !r.Complete || r.OtherBuild == "" || len(r.Dependencies) > 0 {
+		t.Errorf("check of the later build: gaps %q, other build %q, dependencies %v", gapsText(r), r.OtherBuild, r.Dependencies)
+	}
+	if got := w.record(t, q); got != nil {
+		t.Errorf("the later build has recorded %q", got)
+	}
+
+	unpushed := q
+	unpushed.Shipped = []catalog.File{w.elf("bin/game"), engine}
+	if got := w.record(t, unpushed); got != nil {
+		t.Errorf("a build that was never pushed has recorded %q", got)
+	}
+
+	q.Commit = "AAAAAAA123"
+	if r := w.mustCheck(t, q); gapsText(r) != "no-lines[game]other-build[game]" || r.OtherBuild != "" {
+		t.Errorf("check for the release's commit: gaps %q, other build %q", gapsText(r), r.OtherBuild)
+	}
+}
+
+func TestPinnedReleaseUsesFilesWithItsIDs(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	binary := w.pushBuild("app", "1", "a-", "commit=aaaaaaa", "tag=v1")
+	w.at = w.at.Add(time.Second)
+	w.addPackage("app", "1", "good", map[string]string{catalog.LabelChange: "7"}, []catalog.File{asDebugFile(binary)})
+	if r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "1"}); !r.Complete {
+		t.Errorf("gaps = %q, although a pull request has pushed the debug file", gapsText(r))
+	}
+}
+
+func TestUploadsWithoutCommitStayPinned(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.push("app", "1 good a tag=v1 commit=aaaaaaa")
+	for range catalog.LargeRelease + 1 {
+		w.push("app", "1 good a "+catalog.LabelClient+"=sentry-cli")
+	}
+	r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "1"})
+	warnings, err := w.LargeReleases(t.Context())
+	if len(r.Pinned) != 52 || err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "app 1 has grown to 52 packages") {
+		t.Errorf("%d packages are pinned, with the warnings %q, %v", len(r.Pinned), warnings, err)
+	}
+}

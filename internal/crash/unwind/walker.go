@@ -161,7 +161,7 @@ func (w *walker) byUnwindInfo(f *frame) *frame {
 	if rule := w.ruleAt(w.instruction(f)); rule != nil {
 		caller, err := w.byRule(f, rule)
 		w.outermost = errors.Is(err, cfi.ErrOutermost)
-		return caller
+		return cmp.Or(w.beforePrologue(f, caller), caller)
 	}
 	w.outermost = w.hasStartName(f) || w.isAtStackBase(f)
 	if w.outermost {

@@ -5,10 +5,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/flate"
+
+	"symkeep/internal/symfile/macho"
 )
 
 // This file reads single-file .NET applications. Such a bundle is the .NET launcher, followed by the application's files and a manifest.
@@ -26,7 +30,7 @@ const (
 // IsDotnetLauncher reports whether an executable is the .NET launcher, with or without a bundle.
 func IsDotnetLauncher(ctx context.Context, src Source) (bool, error) {
 	w := &walk{ctx: ctx, in: &input{r: src.ReaderAt}, size: src.Size}
-	_, found := w.bundleManifest()
+	found := len(w.launchers()) > 0
 	return found, cmp.Or(w.in.err, ctx.Err())
 }
 
@@ -37,8 +41,8 @@ func IsDotnetBundle(ctx context.Context, src Source, isLauncher bool) (bool, err
 	if !isLauncher && !w.endsLikeBundle() {
 		return false, w.in.err
 	}
-	offset, _ := w.bundleManifest()
-	return offset > 0 && !w.isFutureBundle(offset), cmp.Or(w.in.err, ctx.Err())
+	bundles := w.bundles()
+	return len(bundles) > 0 && !slices.ContainsFunc(bundles, launcher.isFuture), cmp.Or(w.in.err, ctx.Err())
 }
 
 func (w *walk) endsLikeBundle() bool {
@@ -46,25 +50,49 @@ func (w *walk) endsLikeBundle() bool {
 	return w.has(-4, ".dll") || w.has(-4, ".pdb") || w.search(w.size-tail, tail, ".runtimeconfig.json") >= 0 || w.has(-5, ".json")
 }
 
-// isFutureBundle reports whether a manifest has a plausible version that this package does not know.
-func (w *walk) isFutureBundle(manifest int64) bool {
-	b := w.peek(manifest, 4)
-	return len(b) == 4 && b[0] > bundleWithCompression && bytes.Equal(b[1:], []byte{0, 0, 0})
+// A launcher is a .NET launcher within a file. A universal Mach-O file has one for each architecture.
+type launcher struct {
+	*io.SectionReader        // all offsets in a bundle count from the start of its launcher
+	arch              string // in a universal file
+	manifest          int64  // 0 for a plain launcher, and past the end in a truncated bundle
 }
 
-// bundleManifest returns the offset of the manifest, which is 0 for a plain launcher and past the end in a truncated bundle.
-// isLauncher is false for other programs, including those that contain the marker as a constant.
-func (w *walk) bundleManifest() (offset int64, isLauncher bool) {
-	at := w.search(0, searchLen, bundleMarker)
-	b := w.peek(at-8, 8)
-	if len(b) < 8 {
-		return 0, false
+// launchers returns the .NET launchers in the file. Other programs have none, even if they contain the marker as a constant.
+func (w *walk) launchers() (found []launcher) {
+	images := []launcher{{SectionReader: w.section(0)}}
+	if w.has(0, "\xca\xfe\xba") {
+		if f, err := macho.Parse(w.in, w.size); err == nil {
+			images = nil
+			for _, s := range f.Slices {
+				images = append(images, launcher{SectionReader: io.NewSectionReader(w.in, s.Offset, s.Size), arch: s.Arch()})
+			}
+		}
 	}
-	offset = int64(binary.LittleEndian.Uint64(b))
-	if offset > at && offset < 1<<36 {
-		return offset, true
+	for _, l := range images {
+		_, start, size := l.Outer()
+		at := w.search(start, min(size, searchLen), bundleMarker)
+		b := w.peek(at-8, 8)
+		if len(b) < 8 {
+			continue
+		}
+		l.manifest = int64(binary.LittleEndian.Uint64(b))
+		if l.manifest == 0 || l.manifest > at-start && l.manifest < 1<<36 {
+			found = append(found, l)
+		}
 	}
-	return 0, offset == 0
+	return found
+}
+
+// bundles returns the launchers that have a manifest.
+func (w *walk) bundles() []launcher {
+	return slices.DeleteFunc(w.launchers(), func(l launcher) bool { return l.manifest == 0 })
+}
+
+// isFuture reports whether the manifest has a plausible version that this package does not know.
+func (l launcher) isFuture() bool {
+	var b [4]byte
+	n, _ := l.ReadAt(b[:], l.manifest) // the input remembers errors
+	return n == len(b) && b[0] > bundleWithCompression && bytes.Equal(b[1:], []byte{0, 0, 0})
 }
 
 // dotnetBundle returns a function that visits the files of a bundle, or nil for any other file.
@@ -72,21 +100,31 @@ func (w *walk) dotnetBundle() func(*walk) error {
 	if !isProgram(w.format) {
 		return nil
 	}
-	offset, _ := w.bundleManifest()
-	if offset == 0 {
+	bundles := w.bundles()
+	if len(bundles) == 0 {
 		return nil
 	}
-	return func(w *walk) error { return w.bundleFiles(offset) }
+	return func(w *walk) error {
+		visited := map[string]*io.SectionReader{}
+		for _, l := range bundles {
+			if err := w.bundleFiles(l, visited); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
-func (w *walk) bundleFiles(manifest int64) error {
-	if manifest >= w.size {
+// bundleFiles visits the files of one bundle. visited has the stored bytes of the files of earlier architectures, by path. A file that
+// differs from the earlier one with its path appears in a directory that is named after its architecture.
+func (w *walk) bundleFiles(l launcher, visited map[string]*io.SectionReader) error {
+	if l.manifest >= l.Size() {
 		return damaged("the single-file .NET executable is truncated")
 	}
-	if w.isFutureBundle(manifest) {
+	if l.isFuture() {
 		return unsupported("it is a single-file .NET executable in a newer format")
 	}
-	m := &manifestReader{r: bufio.NewReader(w.section(manifest))}
+	m := &manifestReader{r: bufio.NewReader(io.NewSectionReader(l, l.manifest, l.Size()-l.manifest))}
 	version := m.number(4)
 	m.number(4) // the minor version
 	count := m.number(4)
@@ -97,18 +135,28 @@ func (w *walk) bundleFiles(manifest int64) error {
 	if version >= bundleWithFlags {
 		m.read(40) // the locations of deps.json and runtimeconfig.json, and flags
 	}
-	unused := uint64(manifest) // files do not overlap, so no byte is decoded twice
+	unused := uint64(l.manifest) // files do not overlap, so no byte is decoded twice
 	for range count {
 		e := m.entry(version)
 		if m.err != nil {
 			break
 		}
 		stored := cmp.Or(e.compressedSize, e.size)
-		if stored > unused || e.offset > uint64(manifest)-stored || int64(e.size) < 0 {
+		if stored > unused || e.offset > uint64(l.manifest)-stored || int64(e.size) < 0 {
 			return damaged("member %q lies outside the bundle or overlaps another one", e.path)
 		}
 		unused -= stored
-		var r io.Reader = io.NewSectionReader(w.in, int64(e.offset), int64(stored))
+		content := io.NewSectionReader(l, int64(e.offset), int64(stored))
+		switch earlier := visited[e.path]; {
+		case l.arch == "":
+		case earlier == nil:
+			visited[e.path] = content
+		case sameBytes(earlier, content):
+			continue
+		default:
+			e.path = l.arch + "/" + e.path
+		}
+		var r io.Reader = content
 		if e.compressedSize != 0 {
 			r = w.metered(flate.NewReader(r))
 		}
@@ -117,6 +165,15 @@ func (w *walk) bundleFiles(manifest int64) error {
 		}
 	}
 	return w.fault("the bundle manifest is truncated: %v", m.err)
+}
+
+func sameBytes(a, b *io.SectionReader) bool {
+	sum := func(r *io.SectionReader) []byte {
+		h := sha256.New()
+		_, _ = io.Copy(h, io.NewSectionReader(r, 0, r.Size())) // the input remembers errors
+		return h.Sum(nil)
+	}
+	return a.Size() == b.Size() && bytes.Equal(sum(a), sum(b))
 }
 
 // A bundleEntry describes one file. compressedSize is 0 if the file is not compressed.

@@ -118,6 +118,7 @@ func Parse(r io.ReaderAt, size int64) (*File, error) {
 	if err := f.readSections(h, first); err != nil {
 		return nil, err
 	}
+	f.restoreCodeSizes()
 	return f, nil
 }
 

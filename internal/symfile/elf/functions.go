@@ -86,7 +86,7 @@ func (f *File) strippedCode() bool {
 		if s := &f.Sections[i]; s.Type == sectionDynsym && f.fits(s.Offset, s.Size) {
 			symbols := symbolScan{file: f, names: f.linked(s)}
 			if symbols.scan(s) == nil {
-				return symbols.own || !symbols.object
+				return symbols.own || !symbols.object || f.Dart()
 			}
 		}
 	}

@@ -6,6 +6,7 @@ package cause
 
 import (
 	"cmp"
+	"slices"
 
 	"symkeep/internal/api"
 )
@@ -15,6 +16,9 @@ func Of(found api.Cause, s *api.Stacks) api.Cause {
 	frames := crashingFrames(s)
 	calls := callsOf(frames)
 	called := fromCalls(calls, s.Info)
+	if called.Kind == "" && endedByException(s) {
+		called.Kind = api.CauseException
+	}
 
 	// The stack trace may confirm what was only a guess when the file was read.
 	showsThrow := called.Guess == "" && (called.Kind == api.CauseException || called.Kind == api.CauseOutOfMemory)
@@ -52,6 +56,12 @@ func Of(found api.Cause, s *api.Stacks) api.Cause {
 		return best(c, guessIfSent(describeFault(s.Info, s.System), s.Info, frames))
 	}
 	return c
+}
+
+// endedByException reports whether the report has the backtrace of an exception, and a thread has then ended the program on purpose.
+func endedByException(s *api.Stacks) bool {
+	hasBacktrace := slices.ContainsFunc(s.Threads, func(t api.Stack) bool { return t.Name == api.LastException && len(t.Frames) > 0 })
+	return hasBacktrace && s.Info.Thread != nil && !anyFault().MatchString(s.Info.Type)
 }
 
 // best returns the first certain cause, or the first guess if none is certain. It keeps the exception type and message of first, unless a

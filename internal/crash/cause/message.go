@@ -50,6 +50,8 @@ var messages = []message{
 	logged(api.CauseException, "terminate called", `terminate called after throwing an instance of ['‘](?P<type>.+?)['’](?:\s+what\(\):\s*(?P<text>.*)|$)`),
 	logged(api.CauseException, "terminating ", `terminating (?:with|due to) uncaught exception of type (?P<type>.+?)(?:: (?P<text>.*))?$`),
 	logged(api.CauseException, "Terminating app", `Terminating app due to uncaught exception ['‘](?P<type>[\w.]+)['’], reason: ['‘](?P<text>.*?)['’]?$`),
+	field(api.CauseException, "Exception Reason:", `^Exception Reason: +(?P<text>.+)`),
+	field(api.CauseException, "Crashing on exception: ", `^Crashing on exception: (?P<text>.+)`), // AppKit
 	field(api.CauseException, "Fatal Exception: ", `^(?:#?\d+\. )?Fatal Exception: (?P<type>[\w.:]+)$`),
 	logged(api.CausePureVirtual, "ure virtual ", `[Pp]ure virtual (?:method|function) called!?$`),
 	logged("", " called", `(?P<text>terminate called without an active exception)$`),
@@ -90,6 +92,10 @@ var messages = []message{
 	logged(api.CauseStackOverflow, "overflowed its stack", `thread .+ has overflowed its stack`),
 	logged(api.CauseOutOfMemory, "memory allocation of", `(?P<text>memory allocation of \d+ bytes failed)`),
 	logged(api.CausePanic, "panic: ", `^panic: (?P<text>.+)`),
+
+	// Dart and Flutter
+	logged(api.CauseException, "Unhandled exception:", `^Unhandled exception:(?P<next>)$`),
+	logged(api.CauseException, "Unhandled Exception: ", `\[(?:ERROR|VERBOSE-\d):.*\] Unhandled Exception: (?P<text>.+)`),
 
 	// Java
 	field(api.CauseOutOfMemory, "OutOfMemory encountered", `^# +fatal error: OutOfMemory encountered: (?P<text>.+)`),
@@ -156,6 +162,9 @@ func fromMessage(text string) api.Cause {
 
 // oneLine returns a text as a message of bounded length, without line breaks.
 func oneLine(text string) string { return api.Shorten(strings.Join(strings.Fields(text), " ")) }
+
+// FromObjectiveC returns the cause for the name and the reason of an uncaught NSException.
+func FromObjectiveC(name, reason string) api.Cause { return uncaught(name, oneLine(reason)) }
 
 // FromDotNet returns the cause for the "Type: message" line of a .NET exception. The result is a guess unless the exception is known to be
 // unhandled, because programs also log the exceptions that they catch.

@@ -54,7 +54,7 @@ func MinidumpModules(d *minidump.Dump) []Module {
 // MinidumpModule returns a module with its lookup keys. They depend on the operating system: the same CodeView record contains a PDB ID on
 // Windows, part of the build ID on Linux, and a UUID on macOS.
 func MinidumpModule(d *minidump.Dump, from minidump.Module) Module {
-	m := Module{Name: symid.BaseName(from.Name), Path: from.Name, Vendor: IsVendorModule(from.Name)}
+	m := Module{Name: symid.BaseName(from.Name), Path: from.Name, Vendor: IsVendorModule(from.Name), System: IsJavaFile(from.Name)}
 	if d.OS == minidump.Android && androidLibrary().MatchString(from.Name) {
 		m.Vendor = true
 	}
@@ -162,7 +162,7 @@ func (m Module) LoadedAt(base, size api.Hex) api.CrashModule {
 		Path:    m.Path,
 		Base:    base,
 		Size:    min(size, ^base),
-		System:  m.System || VDSO[m.Name],
+		System:  m.System || VDSO[m.Name] || IsJavaFile(m.Name),
 		Vendor:  m.Vendor,
 		Problem: m.Problem,
 	}

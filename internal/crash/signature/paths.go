@@ -27,11 +27,13 @@ var (
 		"/rustc/", "/rustc-1.", "/rust/deps/", "/rustlib/src/",
 		// Go and Swift
 		"runtime/cgo/", "golang.org/toolchain@", "/stdlib/public/",
+		// Dart
+		"org-dartlang-sdk:", "third_party/dart/sdk/lib/", "/sky_engine/lib/",
 	}
 
-	// runtimeFile matches glibc, musl, the Zig and Rust standard libraries, and the assembly code of Go's runtime.
+	// runtimeFile matches glibc, musl, the Zig, Rust and Dart standard libraries, and the assembly code of Go's runtime.
 	runtimeFile = whole(`(?:.*/)?glibc-2\.[^/]+/[a-z_-]+/[^/]+\.c (?:.*/)?musl(?:-1\.[\d.]+|/src/[^/]+)/(?:src/\w+|arch/\w+|crt|ldso)/.*
-		(?:.*/)?(?:lib|zig)/(?:std|compiler_rt)/.*\.zig .*library/(?:core|std|alloc)/src/.*\.rs .*runtime/.*\.s`)
+		(?:.*/)?(?:lib|zig)/(?:std|compiler_rt)/.*\.zig .*library/(?:core|std|alloc)/src/.*\.rs .*runtime/.*\.s dart:.*`)
 
 	goStandardFunction = lazyre.New(`^` + goPackages + `[./]`)
 	goStandardFile     = lazyre.New(`(?:^|/)` + goPackages + `/.*\.(?:go|s)$`) // -trimpath removes GOROOT/src
@@ -41,6 +43,7 @@ var (
 	crateDirectory = lazyre.New(`^(?:.*/)?(?:cargo/registry/[^/]+-\d[^/]*|\.?cargo/registry/src/[^/]+/[^/]+|[^/]+\.[^/]+-[0-9a-f]{16}/[^/]+|` +
 		`git/checkouts/[^/]+|vendor/[^/]+|cargo[-_](?:vendor[^/]*|registry)/[^/]+)/`)
 	goModuleDirectory = lazyre.New(`^(?:.*@v\d+\.\d+\.\d[^/]*|(?:.*/)?vendor/[^/]+\.[^/]+)/`)
+	dartDirectory     = lazyre.New(`^(?:package:flutter|.*/packages/flutter/lib|.*/(?:\.pub-cache|pub/cache)/(?:hosted/[^/]+|git)/[^/]+)/`)
 	cacheDirectory    = lazyre.New(`^(?:.*/)?(?:pkg/mod/.*@v[^/]+|\.?cargo/registry/src/[^/]+/[^/]+|\.conan/data/[^/]+|\.conan2/p/(?:b/)?[^/]+|` +
 		`vcpkg/(?:buildtrees/[^/]+|installed)|vcpkg_installed|_deps/[^/]+-src|(?:\.build|sourcepackages)/checkouts/[^/]+|zig/p/[^/]+)/`)
 )
@@ -76,6 +79,8 @@ func packageDirectory(file string) string {
 	switch path.Ext(file) {
 	case ".rs":
 		return crateDirectory().FindString(file)
+	case ".dart":
+		return dartDirectory().FindString(file)
 	case ".go":
 		return goModuleDirectory().FindString(file)
 	}

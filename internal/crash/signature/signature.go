@@ -21,7 +21,7 @@ import (
 )
 
 // version rises if the ids of some kinds of crashes change. Add a line to docs/upgrade.md when it does.
-const version = 4
+const version = 5
 
 // Limits of the rule, in calls.
 const (
@@ -127,7 +127,8 @@ func (r *reader) belowHandlers(thread int, calls []call) []call {
 // firstCalls is choose for an ordinary crash.
 func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call, key []string) {
 	s := r.stacks
-	if len(own) == 0 {
+	if len(own) == 0 || isThrownInEventLoop(s.Threads[sig.Thread], calls) {
+		calls = withoutJavaCallers(calls)
 		sig.Note, sig.Guess = "no application code", "the stack trace contains no application code, so the group may mix different bugs"
 		used = firstDistinct(filter(calls, func(c call) bool { return c.module != nil || c.name != "" }), exactDepth, call.exactName)
 		return used, append(names(used, call.exactName), s.Info.Type, s.Build.Product)

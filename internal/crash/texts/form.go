@@ -35,6 +35,8 @@ type form struct {
 	// the first or the last one.
 	damaged lazyre.Regexp
 	first   int // the number of the top frame
+	// landmarks identify the lines that no other form may read: see text_report.go. They are in the order in which a report has them.
+	landmarks []landmark
 }
 
 // A reader reads lines without indentation and prefixes. Both methods report whether they have understood the line. If no reader

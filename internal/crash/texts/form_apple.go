@@ -26,6 +26,14 @@ var _ = register(&form{
 	damaged:   lazyre.New(`^\d{1,3}  +\S.*\s0x`),
 	lineBreak: newForm("0x", `(\s+|^)(?:\d{1,3} +[^\s\d]\S*(?: \pL\S*){0,3}\s+0xHEX +[^\s+]|`+
 		`Thread \d+(?: Crashed| name)?:|Thread \d+ crashed with|Binary Images:|0xHEX - +0x)`).onlyIf(mayBeApple),
+	landmarks: []landmark{
+		{line: newForm("Incident Identifier:", `^Incident Identifier:`), opens: true},
+		{line: newForm("Process:", `^Process: +.+ \[\d+\]$`), opens: true},
+		{line: newForm("Exception Type:", `^Exception Type: +(?:EXC_|SIG)`), opens: true},
+		{line: newForm("", `^Thread \d+(?: Crashed| name)?:|^\d{1,3} +\S.*\s0xHEX +\S`).onlyIf(mayBeApple), repeats: true},
+		{line: newForm("Binary Images:", `^Binary Images:`)},
+		{line: appleRange, repeats: true},
+	},
 })
 
 var _ = register(&form{recognize: containsAny(`"imageOffset"`), document: readIPS, address: callersReturn})
@@ -93,8 +101,28 @@ func (t *appleReader) frame(line string) bool {
 		t.add(number, f)
 	}
 	t.placeLater(address, name)
+	if isThrow(number, m[2]) {
+		t.adoptBacktrace()
+	}
 	return true
 }
+
+// isThrow reports whether a frame, with its number and image, is the call that has thrown an Objective-C exception.
+func isThrow(number int, image string) bool {
+	const maxAbove = 2 // frames of CoreFoundation that record the backtrace
+	return number <= maxAbove && image == "libobjc.A.dylib"
+}
+
+// adoptBacktrace makes the open stack the exception backtrace if it is an "Application Specific Backtrace". macOS puts the stack of an
+// exception there, also if AppKit has caught it and then ended the program. An exception doesn't explain a memory fault.
+func (t *crashText) adoptBacktrace() {
+	isFault := strings.Contains(t.parts[len(t.parts)-1].info.Type, "EXC_BAD_ACCESS")
+	if thread := t.lastThread(); strings.HasPrefix(thread.Name, appleOwnBacktrace) && !isFault {
+		thread.Name = api.LastException
+	}
+}
+
+const appleOwnBacktrace = "Application Specific Backtrace"
 
 func (t *appleReader) context(line string) bool {
 	if m := appleThread.match(line); m != nil {
@@ -207,9 +235,13 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 	}
 	t.start(api.LastException, 0)
 	t.crashes = false
-	addFrames(ipsField[[]ipsFrame](text, "lastExceptionBacktrace"), allReturn)
-
 	exception := ipsField[struct{ Type, Signal, Subtype string }](text, "exception")
+	if thrown := ipsField[[]ipsFrame](text, "lastExceptionBacktrace"); len(thrown) > 0 {
+		addFrames(thrown, allReturn)
+	} else if exception.Type != "EXC_BAD_ACCESS" {
+		t.addPrintedException(ipsField[[]string](text, "asiBacktraces"), images)
+	}
+
 	if exception.Signal != "" {
 		exception.Type += " (" + exception.Signal + ")"
 	}
@@ -218,6 +250,30 @@ func (t *crashText) addIPS(text string, images []ipsImage, threads []ipsThread) 
 	t.appleField("Code Type", ipsField[string](text, "cpuType"))
 	t.appleField("OS Version", ipsField[struct{ Train string }](text, "osVersion").Train)
 	t.setCause(ipsCause(text, exception.Type))
+}
+
+// addPrintedException adds the first of the backtraces that shows an exception. They have the form of a text report.
+func (t *crashText) addPrintedException(backtraces []string, images []ipsImage) {
+	i := slices.IndexFunc(backtraces, func(text string) bool { return strings.Contains(text, " libobjc.A.dylib") })
+	if i < 0 {
+		return
+	}
+	for line := range strings.Lines(backtraces[i]) {
+		if len(line) <= maxLine && t.tooLarge() == nil {
+			(&appleReader{t}).frame(strings.TrimSpace(line))
+		}
+	}
+	for _, image := range images {
+		if image.Size > 0 && t.tooLarge() == nil {
+			t.addImage(loaded.AppleModules([]loaded.AppleImage{image.AppleImage})[0], api.Hex(image.Base), api.Hex(image.Base+image.Size-1))
+		}
+	}
+}
+
+// An ipsException describes an uncaught Objective-C exception.
+type ipsException struct {
+	Name    string `json:"name"`
+	Message string `json:"composed_message"`
 }
 
 type ipsTermination struct {
@@ -240,6 +296,9 @@ func (t ipsTermination) lines() []string {
 
 // ipsCause reads the messages that libraries have left, and the reason for which the system has ended the program.
 func ipsCause(text, reason string) api.Cause {
+	if e := ipsField[ipsException](text, "exceptionReason"); e.Name != "" {
+		return cause.FromObjectiveC(e.Name, e.Message)
+	}
 	var lines cause.Lines
 	if end := ipsField[ipsTermination](text, "termination"); end.Namespace != "SIGNAL" {
 		for _, line := range end.lines() {

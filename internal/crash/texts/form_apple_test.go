@@ -19,6 +19,29 @@ var _ = addSamples(map[string]sample{
 *[7 ] App#+0x10 App#+0x20:R ...`},
 })
 
+// appKitReport returns a report of macOS with an "Application Specific Backtrace" whose first frame is in a library.
+func appKitReport(exception, library string) string {
+	return "Exception Type: " + exception + "\nApplication Specific Backtrace 0:\n0   " + library + " 0x000000018b082cd8 0x18b080000 + 11480\n" +
+		"1   App 0x0000000104a00200 App + 512\n\nThread 0 Crashed:\n0   AppKit 0x000000018f3411fc 0x18f340000 + 4604\n"
+}
+
+var _ = addSamples(map[string]sample{
+	"exception that AppKit caught": {appKitReport("EXC_BREAKPOINT", "libobjc.A.dylib"), `EXC_BREAKPOINT
+[0 Last Exception Backtrace] libobjc.A.dylib+0x2cd8:R App+0x200:R
+*[0 Thread 0] AppKit+0x11fc`},
+	"earlier exception": {appKitReport("EXC_BAD_ACCESS", "libobjc.A.dylib"), `EXC_BAD_ACCESS
+[0 Application Specific Backtrace 0] libobjc.A.dylib+0x2cd8:R App+0x200:R
+*[0 Thread 0] AppKit+0x11fc`},
+	"backtrace without an exception": {appKitReport("EXC_BREAKPOINT", "libxpc.dylib"), `EXC_BREAKPOINT
+[0 Application Specific Backtrace 0] libxpc.dylib+0x2cd8:R App+0x200:R
+*[0 Thread 0] AppKit+0x11fc`},
+	"Apple JSON with an exception that AppKit caught": {`{"asiBacktraces":["0   libobjc.A.dylib 0x000000018b082cd8 objc_exception_throw + 88\n` +
+		`1   App 0x0000000104a00200 App + 512\n"],"threads":[{"triggered":true,"frames":[{"imageIndex":0,"imageOffset":16}]}],` +
+		`"usedImages":[{"name":"App","base":4372561920,"size":8192,"uuid":"` + shopUUID + `"}]}`, `iOS
+*[0 ] App#+0x10
+[0 Last Exception Backtrace] libobjc.A.dylib!objc_exception_throw+0x58:R App#+0x200:R`},
+})
+
 // appleImageLine returns the line of "Binary Images" for the module of a frame.
 func appleImageLine(f trueFrame) string {
 	return fmt.Sprintf("%#x - ??? %s (1.0) <%032x> %s", f.base, f.name(), f.base, f.path)

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -17,6 +19,15 @@ var _ = register(&form{
 	system:    "Android",
 	damaged:   lazyre.New(`\bpc [0-9a-f]{8}|\(BuildId: `),
 	reader:    func(t *crashText) reader { return &tombstoneReader{crashText: t} },
+	landmarks: []landmark{
+		{line: newForm("Build fingerprint: ", `Build fingerprint: ['‘]`), opens: true},
+		{line: tombstoneABI, opens: true},
+		{line: tombstoneName, opens: true},
+		{line: tombstoneCause.onlyIf(isNotFromLibc), opens: true},
+		{line: tombstoneTop, opens: true},
+		{line: newForm("pc ", `#\d{1,6}\s+pc\s+(?:0x)?HEX`), opens: true, repeats: true},
+		{line: newForm(":", `\b(?:memory near|code around|memory map|open files)\b.*:`).withAny("memory ", "code around", "open files"), repeats: true},
+	},
 })
 
 type tombstoneReader struct{ *crashText }
@@ -24,12 +35,16 @@ type tombstoneReader struct{ *crashText }
 var (
 	//	#01 pc 0001cd8f  /data/app/base.apk!libapp.so (offset 0x8000) (net::send(int)+34) (BuildId: 0123abcd)
 	tombstoneFrame     = newForm("pc ", `#(\d{1,6})\s+pc\s+(?:0x)?(HEX)\s*(.*?)(?: \(deleted\))?(?: \(offset (?:0x)?HEX\))?(?: \((.*?)(?:\+\d+)?\))??$`)
+	tombstoneTop       = newForm("pc ", `#0+\s+pc\s+(?:0x)?HEX`)
 	tombstoneName      = newForm("tid: ", `pid: \d+, (?:ppid: \d+, )?tid: (\d{1,18}), name: (.*?)\s*(?:>>>|$)`)
 	tombstoneCause     = newForm("fault addr", `signal \d+ \((\w+)\), code -?\d+(?: \((\w+)[^)]*\))?, fault addr (?:0x(HEX))?`)
 	tombstoneDiagnosis = newForm("ause", `(?:^|\s)(?:Cause: (.+)|Note: (multiple potential causes))`)
 	tombstoneABI       = newForm("ABI: ", `ABI: ['‘](\w+)`)
 	tombstoneHeap      = newForm("allocated by", `((?:de)?allocated by thread \d+):$`)
 )
+
+// isNotFromLibc excludes the line that the crashing process logs itself. Other crash handlers may run between it and the tombstone.
+func isNotFromLibc(line string) bool { return !strings.Contains(line, "Fatal signal") }
 
 func (t *tombstoneReader) frame(line string) bool {
 	line, id := cutBuildID(line)
@@ -39,10 +54,22 @@ func (t *tombstoneReader) frame(line string) bool {
 	}
 	f := api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: strings.Trim(m[4], "? ")}
 	if path := m[3]; path != "" && !strings.HasPrefix(path, "<") { // <unknown> and <anonymous:7f00> are no files
-		f.Module, f.Linked = t.moduleIndex(elfModule(path, id), 0, 0), true
+		f.Module, f.Linked = t.moduleIndex(tombstoneModule(path, id, f.Function), 0, 0), true
 	}
 	t.add(int(parseDecimal(m[1])), f)
 	return true
+}
+
+// tombstoneModule returns the module of a frame. Java code and generated code count as part of the system.
+func tombstoneModule(path, buildID, function string) loaded.Module {
+	switch {
+	case buildID != "":
+	case loaded.IsCodeInMemory(path):
+		return loaded.Module{Name: strings.TrimPrefix(path, "/"), Path: path, System: true}
+	case loaded.IsJavaInArchive(path, function): // the archive's native libraries may appear under its plain name
+		return loaded.Module{Name: symid.BaseName(path) + "!dex", Path: path, System: true}
+	}
+	return elfModule(path, buildID)
 }
 
 func (t *tombstoneReader) context(line string) bool {

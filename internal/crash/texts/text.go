@@ -57,7 +57,7 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 		return api.Crash{}, errors.New("the text is larger than 64 MiB: pass only the part that contains the crash")
 	}
 	p := pasted{raw: string(paste.AsUTF8(data)), plain: paste.PlainText(data)}
-	p.lines = splitJoined(withoutPrefixes(paste.ExpandJSON(paste.WithoutRecords(p.plain))))
+	p.lines = splitJoined(withoutPrefixes(withoutTombstoneData(paste.ExpandJSON(paste.WithoutRecords(p.plain)))))
 	if isANR(p.lines) {
 		return api.Crash{}, errANR
 	}
@@ -134,8 +134,13 @@ func (t *crashText) read(text string, forms []*form) {
 	for i, f := range forms {
 		readers[i] = f.reader(t)
 	}
+	reports, number := findReports(text, forms), -1
 	offer := func(method func(reader, string) bool, line string) bool {
+		only := formAt(reports, number)
 		for i, r := range readers {
+			if only != nil && only != forms[i] {
+				continue
+			}
 			t.form = forms[i]
 			if len(line) <= maxLine && method(r, line) {
 				return true
@@ -145,6 +150,7 @@ func (t *crashText) read(text string, forms []*form) {
 	}
 	adjacent := 0 // lines since the last empty one
 	for line := range strings.SplitSeq(text, "\n") {
+		number++
 		adjacent, t.rest = adjacent+1, t.rest[min(len(line)+1, len(t.rest)):]
 		switch {
 		case t.tooLarge() != nil:

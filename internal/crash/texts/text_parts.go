@@ -69,8 +69,8 @@ func (t *crashText) startsNewCrash() bool {
 // repeatsCrash reports whether the pending heading describes the current crash again. That happens after an exception backtrace, and after
 // the kernel's log line about the same thread.
 func (t *crashText) repeatsCrash() bool {
-	first := t.crash.Threads[t.parts[len(t.parts)-1].first]
-	followsException := first.Name == api.LastException && t.next.Name != api.LastException
+	p := t.parts[len(t.parts)-1]
+	followsException := t.crash.Threads[p.first].Name == api.LastException && p.info.Thread == nil && t.next.Name != api.LastException
 	if followsException {
 		return true
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"symkeep/internal/api"
 )
 
 func TestParts(t *testing.T) {
@@ -17,6 +19,8 @@ func TestParts(t *testing.T) {
 		token  = "   at A.F() in A.dll:token 0x6000001+0x1\n"
 		dotnet = "A.OuterException: x\n ---> A.InnerException: y\n" + token + "   --- End of inner exception stack trace ---\n" + token
 		stack  = "#0  0x000055d1c0a01234 n/a (app + 0x1234)\n\n"
+		apple  = "Exception Type: EXC_CRASH\n%sThread 0 Crashed:\n0   App 0x0000000104a00200 0x104a00000 + 512\n\n"
+		thrown = "Last Exception Backtrace:\n0   App 0x0000000104a00300 0x104a00000 + 768\n\n"
 		dumped = "Process 7 (app) of user 0 dumped core.\n\nStack trace of thread 7:\n" + stack + "Stack trace of thread 8:\n" + stack
 	)
 	tombstone := func(signal string) string {
@@ -31,6 +35,7 @@ func TestParts(t *testing.T) {
 		{check + check, "2 SIGABRT, 2 SIGABRT"},
 		{dotnet + dotnet, "2 A.InnerException: y, 2 A.InnerException: y"},
 		{dumped + dumped, "2, 2"},
+		{fmt.Sprintf(apple+apple, thrown, ""), "2 EXC_CRASH, 1 EXC_CRASH"},
 	} {
 		c, err := CrashFromText("log", []byte(tt.text), ExactOffsets)
 		if err != nil {
@@ -39,8 +44,12 @@ func TestParts(t *testing.T) {
 		var got []string
 		for name, part := range c.Split("log") {
 			got = append(got, strings.TrimSpace(fmt.Sprint(len(part.Threads), " ", part.Info.Type)))
-			if err := part.Validate(); err != nil || c.Parts != nil && (part.Info.Thread == nil || *part.Info.Thread != 0) {
-				t.Errorf("%s%s: %v, %+v, want the crash in the first thread", tt.text, name, err, part.Info)
+			crashed := 0
+			if part.Threads[0].Name == api.LastException {
+				crashed = 1
+			}
+			if err := part.Validate(); err != nil || c.Parts != nil && (part.Info.Thread == nil || *part.Info.Thread != crashed) {
+				t.Errorf("%s%s: %v, %+v, want the crash in thread %d", tt.text, name, err, part.Info, crashed)
 			}
 		}
 		if strings.Join(got, ", ") != tt.want {

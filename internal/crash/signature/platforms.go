@@ -1,0 +1,36 @@
+package signature
+
+import (
+	"slices"
+
+	"symkeep/internal/api"
+	"symkeep/internal/crash/loaded"
+)
+
+// This file has the rules for stacks of Android and Apple's systems that don't reach application code.
+
+var (
+	// jniTrampoline matches the functions through which Android calls native code from compiled and from interpreted Java code.
+	jniTrampoline = whole(`art_(?:quick_generic_)?jni_trampoline`)
+
+	userInterface = whole(`AppKit UIKit(?:Core)? SwiftUI com\.apple\.AppKit`)
+	mainFunction  = whole(`main start .*\$main`)
+)
+
+// withoutJavaCallers removes the Java code that has called native code, because its frames depend on whether Android has compiled it.
+func withoutJavaCallers(calls []call) []call {
+	i := slices.IndexFunc(calls, func(c call) bool {
+		return jniTrampoline.Matches(c.name) || loaded.IsJavaFile(c.frame.Module) || loaded.IsCodeInMemory(c.frame.Module)
+	})
+	if i <= 0 {
+		return calls
+	}
+	return calls[:i]
+}
+
+// isThrownInEventLoop reports whether a stack is that of an Objective-C exception, and has no application code except for the function
+// that started the event loop. That function says nothing about the exception.
+func isThrownInEventLoop(stack api.Stack, calls []call) bool {
+	i := slices.IndexFunc(calls, call.isOwn)
+	return stack.Name == api.LastException && i > 0 && mainFunction.Matches(calls[i].name) && userInterface.Matches(calls[i-1].frame.Module)
+}

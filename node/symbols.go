@@ -42,8 +42,11 @@ func (n *Node) stacks(views view.Views) *stacks.Service {
 	open := func(ctx context.Context, keys []api.ModuleKey) (stacks.Module, error) {
 		return n.symbols.Open(ctx, keys)
 	}
+	openVariant := func(ctx context.Context, keys []api.ModuleKey, debug catalog.Candidate) (stacks.Module, error) {
+		return n.symbols.OpenVariant(ctx, keys, debug)
+	}
 	return &stacks.Service{
-		Catalog: views, Files: views.Files, Open: open, MethodNames: n.symbols.MethodNames,
+		Catalog: views, Files: views.Files, Open: open, OpenVariant: openVariant, MethodNames: n.symbols.MethodNames,
 		Find: n.explainer.FindKeys, Exemption: n.explainer.Exemption, Behind: n.explainer.Behind,
 	}
 }

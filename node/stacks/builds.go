@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
@@ -273,6 +274,9 @@ var kindsOf = map[string][]catalog.FileKind{
 func runsOn(kind catalog.FileKind, arch string, system api.SystemInfo) bool {
 	if kinds, known := kindsOf[system.OS]; known && kind != catalog.KindBreakpad && !slices.Contains(kinds, kind) {
 		return false
+	}
+	if system.CPU == symfile.ArchARM { // package cfi doesn't know it
+		return arch == "" || arch == symfile.ArchARM || strings.HasPrefix(arch, "armv")
 	}
 	cpu := cfi.ArchOf(system.CPU)
 	return cpu == nil || arch == "" || cfi.ArchOf(arch) == cpu

@@ -58,6 +58,20 @@ func file(version, name string, kind catalog.FileKind, arch string, build int) v
 	}
 }
 
+func TestABISelectsBuild(t *testing.T) {
+	c := cluster{}
+	for i, arch := range []string{"arm64", "arm", "x86", "x64"} {
+		c.files = append(c.files, file("1", arch+"/libshop.so", catalog.KindELF, arch, i+1))
+	}
+	for i, cpu := range []string{"arm64", "arm", "x86", "amd64"} {
+		s, err := c.stacks(t, api.Crash{System: api.SystemInfo{OS: "Android", CPU: cpu}, Product: "shop", Version: "1",
+			Modules: []api.CrashModule{{Name: "libshop.so"}}, Threads: []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 16}}}}})
+		if want := fmt.Sprintf("%016x", i+1); err != nil || s.Modules[0].CodeID != want {
+			t.Errorf("%s: modules %+v, %v, want the build %s", cpu, s.Modules, err, want)
+		}
+	}
+}
+
 func TestProductWithoutVersion(t *testing.T) {
 	for version, want := range map[string]string{"1": "the crash does not include the module's ID, and no version was specified", "": "no symbols uploaded"} {
 		s, err := cluster{files: files{file(version, "app.pdb", catalog.KindPDB, "x64", 1)}}.stacks(t, api.Crash{Product: "shop",

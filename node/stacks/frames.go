@@ -224,6 +224,13 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if c.Either && err == nil {
 		f.Other, err = m.otherPlace(ctx, l, instruction(offset, !c.Return))
 	}
+	if err != nil {
+		return f, err
+	}
+	disagree, err := m.variantsDisagree(ctx, l, at)
+	if disagree {
+		f.Guess = cmp.Or(f.Guess, guessOtherLines)
+	}
 	return f, err
 }
 

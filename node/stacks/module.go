@@ -33,6 +33,8 @@ type module struct {
 	arch        string // of its build, if it has no id
 	guess       string // why its files may belong to another module
 	managed     managedModule
+	variants    []Module // other debug files with its ID: see variants.go
+	byVersion   bool     // the version of the crash has selected its debug file
 
 	selected   catalog.PackageID // has its build, if the product and version of the crash have selected it
 	owners     []catalog.Package // have its build
@@ -40,6 +42,14 @@ type module struct {
 
 	reached    bool // it has a frame
 	lacksRules bool // the caller of one of its frames is a guess, because its image is missing
+}
+
+func modulesOf(crash *api.Crash) []module {
+	modules := make([]module, len(crash.Modules))
+	for i, m := range crash.Modules {
+		modules[i].CrashModule = m
+	}
+	return modules
 }
 
 // openFirstModules opens the modules that are known to have a frame before any stack is unwound.
@@ -101,7 +111,7 @@ func (j *job) openFiles(ctx context.Context, index int) error {
 			return err
 		}
 	}
-	files, err := j.Open(ctx, m.Keys)
+	files, err := j.openVariants(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -120,6 +130,9 @@ type rebaser interface {
 
 func (j *job) closeModules() {
 	for _, m := range j.modules {
+		for _, v := range m.variants {
+			v.Close()
+		}
 		for _, c := range m.managed.candidates {
 			if c.pdb != nil {
 				c.pdb.Close()

@@ -48,7 +48,7 @@ type Catalog interface {
 	HasName(names ...string) (bool, error)
 }
 
-// A Service answers crashes. All fields but Files, Exemption and MethodNames are required.
+// A Service answers crashes. All fields but Files, Exemption, OpenVariant and MethodNames are required.
 type Service struct {
 	Catalog Catalog
 	// Files lists the files of a package, as in raftfsm/view. Without it, the service cannot find a program that a text does not name.
@@ -57,6 +57,8 @@ type Service struct {
 	Exemption func(ctx context.Context, p catalog.Package, file catalog.File) (catalog.Exemption, error)
 	// Open waits for the indexes of a module. It fails if this node cannot know the symbols of the module now.
 	Open func(ctx context.Context, keys []api.ModuleKey) (Module, error)
+	// OpenVariant is Open with a given debug file. Without it, the service uses only the file that debuggers get.
+	OpenVariant func(ctx context.Context, keys []api.ModuleKey, debug catalog.Candidate) (Module, error)
 	// MethodNames reads a .NET assembly, as in node/symbolicate. Without it, the lines of .NET frames are not checked.
 	MethodNames func(ctx context.Context, assembly catalog.File, tokens []uint32) (map[uint32]string, error)
 	// Find says why keys are not served.
@@ -90,6 +92,8 @@ type job struct {
 	packages  func() ([]catalog.PackageID, error) // that the product and version of the crash select
 	behind    string                              // why packages may be outdated; the first call of packages sets it
 
+	packagesOfVersion func() ([]catalog.PackageID, error) // the result of findPackagesOfVersion
+
 	mayBeHandled bool // the crashing thread starts at an exception on its stack that could not be proven
 
 	framesLeft, bytesLeft int // in the answer
@@ -111,9 +115,8 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		j.behind = s.Behind(ctx)
 		return s.selectPackages(ctx, crash)
 	})
-	for _, m := range crash.Modules {
-		j.modules = append(j.modules, module{CrashModule: m})
-	}
+	j.packagesOfVersion = sync.OnceValues(func() ([]catalog.PackageID, error) { return j.findPackagesOfVersion(ctx) })
+	j.modules = modulesOf(crash)
 	defer j.closeModules()
 	admission.Grow(ctx, len(j.modules)*moduleBytes+min(len(j.modules), parallelOpens)*openingBytes)
 	if err := admission.Wait(ctx, func() error { return j.openFirstModules(ctx) }); err != nil {

@@ -46,32 +46,54 @@ func (m *module) priority() (p int) {
 }
 
 // addBuild adds the version of the crash, and the links from frames to their repositories.
-func (j *job) addBuild(out *api.Stacks) (err error) {
+func (j *job) addBuild(out *api.Stacks) error {
 	c, ok := j.Catalog.(ownerCatalog)
 	if !ok {
 		return nil
 	}
+	own, err := ownModules(c, j.modules, out.Modules)
+	if err != nil {
+		return err
+	}
+	fit, note, err := j.versions(own)
+	if slices.ContainsFunc(own, func(m *module) bool { return m.byVersion }) {
+		fit = j.preferSpecified(fit)
+	}
+	out.Build = describeVersions(fit, note)
+	j.linkFrames(out.Threads, fit)
+	return err
+}
+
+// preferSpecified returns the packages of the version that the user has specified, or all packages if none is of that version.
+func (j *job) preferSpecified(packages []catalog.Package) []catalog.Package {
+	specified := slices.DeleteFunc(slices.Clone(packages), func(p catalog.Package) bool {
+		return p.Version != j.crash.Version || j.crash.Product != "" && p.Product != j.crash.Product
+	})
+	if j.crash.Version == "" || len(specified) == 0 {
+		return packages
+	}
+	return specified
+}
+
+// ownModules returns the application's modules with their owners, in order of priority. It sets Pushed in their answers.
+func ownModules(c ownerCatalog, modules []module, answers []api.StackModule) (own []*module, err error) {
 	var order []int
-	for i, m := range j.modules {
+	for i, m := range modules {
 		if len(m.Keys) > 0 && (!m.Unloaded || m.reached) && signature.IsOwn(m.CrashModule, api.StackModule{Pushed: m.reached}) {
 			order = append(order, i)
 		}
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return j.modules[a].priority() - j.modules[b].priority() })
-	var own []*module
+	slices.SortStableFunc(order, func(a, b int) int { return modules[a].priority() - modules[b].priority() })
 	for _, i := range order[:min(len(order), maxVersioned)] {
-		m := &j.modules[i]
+		m := &modules[i]
 		if m.owners, err = ownersOf(c, m); err != nil {
-			return err
+			return nil, err
 		}
-		if out.Modules[i].Pushed = len(m.owners) > 0; signature.IsOwn(m.CrashModule, out.Modules[i]) {
+		if answers[i].Pushed = len(m.owners) > 0; signature.IsOwn(m.CrashModule, answers[i]) {
 			own = append(own, m)
 		}
 	}
-	fit, note, err := j.versions(own)
-	out.Build = describeVersions(fit, note)
-	j.linkFrames(out.Threads, fit)
-	return err
+	return own, nil
 }
 
 // ownersOf returns the packages that have a module, the oldest first. Failed and deleted packages count only if no good one has it.

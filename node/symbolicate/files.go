@@ -71,6 +71,16 @@ func (s *Service) Open(ctx context.Context, keys []api.ModuleKey) (*Module, erro
 	return search{Module: &Module{s: s, keys: m}, unwind: true}.run(ctx)
 }
 
+// OpenVariant is Open with one of several debug files that have the module's ID. The caller must be allowed to read that file.
+func (s *Service) OpenVariant(ctx context.Context, keys []api.ModuleKey, debug catalog.Candidate) (*Module, error) {
+	m, err := parseKeys(keys)
+	if err != nil {
+		return nil, err
+	}
+	debug.Rank = validate.RankFull // variants have lower ranks, and an upstream's file must not replace them for that
+	return search{Module: &Module{s: s, keys: m, variant: debug}, unwind: true}.run(ctx)
+}
+
 // OpenByID is Open for the name of a debug file and its debug id, as Breakpad has them. The module may lack unwind rules.
 func (s *Service) OpenByID(ctx context.Context, name string, id symid.DebugID) (*Module, error) {
 	if name = symid.BaseName(name); symid.CheckName(name) != nil {
@@ -102,7 +112,12 @@ func (q search) run(ctx context.Context) (*Module, error) {
 }
 
 func (q *search) addFiles(ctx context.Context) {
-	q.addStored(ctx, api.KeyDebug)
+	if keys := q.keys.stored(api.KeyDebug); q.variant.Package != "" && len(keys) > 0 {
+		q.add(ctx, api.KeyDebug, file{peerapi.IndexFile{Digest: q.variant.Digest}, api.KeyDebug, keys[0], q.variant}, nil)
+	}
+	if q.lacksNames() {
+		q.addStored(ctx, api.KeyDebug)
+	}
 	if q.lacksNames() || q.lacksRules() {
 		image := q.addStored(ctx, api.KeyImage)
 		if image.Package != "" && len(q.keys[api.KeyDebug]) == 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
@@ -30,6 +31,7 @@ type Module struct {
 	parts   []*part // those with the most detail first
 	detail  detail  // of the first part
 	problem string
+	variant catalog.Candidate // the debug file that OpenVariant was given, or zero
 
 	loadAddress uint64 // 0 if it is unknown
 }

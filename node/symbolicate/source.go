@@ -70,6 +70,9 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 		}
 		return m.s.findAnywhere(ctx, l, anyUpstream)
 	}
+	if m.variant.Package != "" { // the sources of other variants have other lines
+		return m.s.sourceOfVariant(ctx, m.variant, path)
+	}
 	// The file that debuggers get comes first, because the debug file may be a copy from a product that must not add sources to it.
 	c, found, err := m.s.cfg.Catalog.FindWithin(access.ScopeOf(ctx), l.Keys)
 	if kind := debug.key.Kind; err == nil && !found && kind != symid.KindBuildID && kind != symid.KindMachO {
@@ -79,6 +82,15 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 		return file{IndexFile: peerapi.IndexFile{Digest: c.Digest}}, err
 	}
 	return m.s.findAnywhere(ctx, l, ownOnly)
+}
+
+// sourceOfVariant finds a source file in the package of a debug file.
+func (s *Service) sourceOfVariant(ctx context.Context, debug catalog.Candidate, path string) (file, error) {
+	c, found, err := s.views(ctx).SourceIn(debug.Package, path)
+	if err == nil && (!found || access.ScopeOf(ctx).NoSources) {
+		return file{}, catalog.ErrNotFound
+	}
+	return file{IndexFile: peerapi.IndexFile{Digest: c.Digest}}, err
 }
 
 // sourceBeside finds a source file in the packages that have a debug file, and that belong to the product of the package owner.

@@ -281,7 +281,7 @@ func frameRange(first, last int) string {
 func gaps(modules []api.StackModule) []Gap {
 	var own, vendor []Gap
 	for _, m := range modules {
-		if m.Why == nil {
+		if m.Why == nil || m.Why.System && len(m.Why.Keys) == 0 { // such as Android's compiled Java code, for which no symbols exist
 			continue
 		}
 		if m.Why.Vendor && LacksBuildID(m.Why.Problem) && !m.MissingSymbols { // no stack reaches it

@@ -198,6 +198,14 @@ func TestListedFrames(t *testing.T) {
 	}
 }
 
+func TestSystemCodeWithoutIDIsNoGap(t *testing.T) {
+	s, err := cluster{}.stacks(t, api.Crash{Modules: []api.CrashModule{{Name: "base.odex", System: true}},
+		Threads: []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 16}}}}})
+	if err != nil || len(gaps(s)) > 0 {
+		t.Errorf("gaps = %q, %v, want none", gaps(s), err)
+	}
+}
+
 func TestProblemOfModuleWithLines(t *testing.T) {
 	crash := crashWith("app")
 	crash.Threads = []api.CrashThread{{Frames: []api.CrashFrame{{}}}}

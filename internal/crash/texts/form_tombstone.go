@@ -63,6 +63,8 @@ func (t *tombstoneReader) frame(line string) bool {
 // tombstoneModule returns the module of a frame. Java code and generated code count as part of the system.
 func tombstoneModule(path, buildID, function string) loaded.Module {
 	switch {
+	case loaded.IsJavaFile(path): // its build ID belongs to one device
+		return loaded.Module{Name: symid.BaseName(path), Path: path, System: true}
 	case buildID != "":
 	case loaded.IsCodeInMemory(path):
 		return loaded.Module{Name: strings.TrimPrefix(path, "/"), Path: path, System: true}

@@ -25,12 +25,12 @@ func Opened(name string, id Identity) bool {
 // addArchive reports an archive of which nothing came.
 func (s *subject) addArchive(code, what string) {
 	sev := codeByID[code].Severity
-	switch {
-	case s.Archive == nil:
+	if s.ignored {
+		sev = catalog.Info
+	}
+	if s.Archive == nil {
 		s.addAs(sev, code, 0, "%s (%s)", what, formatNames[s.Format])
 		return
-	case s.ignored:
-		sev = catalog.Info
 	}
 	s.addAs(sev, code, 0, "%s (%s): %v", what, formatNames[s.Format], s.Archive)
 }

@@ -31,6 +31,8 @@ var Codes = []Code{
 	{"GEN-OWNER", catalog.Warning, 0, "the file's ID belongs to a product that the token cannot modify, so the file is served only to tokens scoped to this product", "To serve the file to everyone, push it with a token that covers both products"},
 	{"GEN-READERS", catalog.Warning, 0, "a binary needs a debug file from another product, which some users of this product cannot access", "To give these users line information, push the debug file to this product too, or give them a token that covers both products"},
 	{"GEN-SAME-ID", catalog.Warning, ExplainsRank, "two different binaries have the same ID", "Give each build a unique ID: use a new timestamp or /Brepro for PE, or --build-id=sha1 for ELF"},
+	{"GEN-OTHER-LINES", catalog.Warning, ExplainsRank, "two dSYMs or Dart symbol files have the same ID but different line numbers, usually because only comments have changed",
+		"To give debuggers the right lines, change the code or data of the binary in each release, for example with a version string; `symkeep symbolicate` selects the file by version"},
 	{"GEN-OBJ", catalog.Error, neverRequested | NoProgram, "the file is an object file, static library or other linker input", "Push the linked executable or shared library instead, because debuggers never request linker inputs"},
 	{"GEN-CORE", catalog.Error, noSymbols | NoProgram, "the file is a crash dump", "Exclude it from the push, because symkeep does not store crash dumps"},
 	{"GEN-SIZE", catalog.Warning, 0, "the file is too large for some debuggers", "If you need to support 32-bit or older debuggers, make the file smaller: link with /OPT:REF, split the debug info or strip type information"},

@@ -172,6 +172,14 @@ func (s *subject) warnOtherProgram(earlier *subject, richer bool) {
 // addOtherForm reports that s comes from the same link as an earlier file. The signed one of two
 // images should be the one that is served.
 func (p *pkg) addOtherForm(earlier, s *subject) error {
+	otherLines, err := p.hasOtherLines(earlier, s)
+	if err != nil {
+		return err
+	}
+	if otherLines {
+		s.add(CodeOtherLines, 0, "has the same ID as %s but different line numbers, and debuggers will download that file", earlier.Path)
+		return nil
+	}
 	hint := ""
 	if s.Kind == catalog.KindPE && !earlier.Stored {
 		alike, err := p.compare(earlier, s, "signed alike", signedAlike)

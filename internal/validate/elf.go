@@ -38,6 +38,7 @@ type elfFacts struct {
 	units      dwarf.Facts // of .debug_info
 	splitUnits []uint64    // ids of the units of a .dwo or .dwp
 	dwo, dwp   bool
+	dart       bool // written by Dart's compiler
 }
 
 // elfMachine is what code is for.
@@ -208,7 +209,7 @@ func checkELF(s *subject) {
 		s.damaged("ELF-HDR", err)
 	}
 	facts := &elfFacts{machine: machineOf(f), mini: f.MiniDebugInfo(), exe: f.Executable(), split: f.SplitDebug(),
-		debug: f.Debuginfo(), dwarf: f.DebugInfo() != nil, dwo: f.SplitUnits() != nil && !f.DWP(), dwp: f.DWP()}
+		debug: f.Debuginfo(), dwarf: f.DebugInfo() != nil, dwo: f.SplitUnits() != nil && !f.DWP(), dwp: f.DWP(), dart: f.Dart()}
 	if text := f.Section(".text"); text != nil {
 		facts.text = &elfText{text.Addr, text.Size}
 	}
@@ -219,6 +220,11 @@ func checkELF(s *subject) {
 	s.checkDWARF(f, facts)
 	s.checkQuality(f, facts)
 }
+
+const dartForAppleAdvice = "Push App.framework.dSYM from the Xcode archive instead, which has the same line information"
+
+// isDartForApple reports whether the file is Dart's debug file for code that Xcode links afterwards, and that therefore has no ID yet.
+func (f *elfFacts) isDartForApple() bool { return f.dart && f.split && f.build == "" }
 
 // checkBuildID is ELF-NOID, ELF-GOID, ELF-ID0, ELF-ID-SIZE and ELF-ID-MULTI. Split
 // DWARF has no id of its own.
@@ -235,6 +241,8 @@ func (s *subject) checkBuildID(f *elf.File, facts *elfFacts) {
 		switch {
 		case id.Damage != nil:
 			s.damaged("ELF-NOID", id.Damage)
+		case facts.isDartForApple():
+			s.addWithAdvice(catalog.Warning, "ELF-NOID", 0, "not served: Dart's symbol files for iOS and macOS have no ID", dartForAppleAdvice)
 		case id.GoID:
 			s.add("ELF-NOID", 0, "not served: no GNU build ID, only a Go build ID")
 			s.add("ELF-GOID", 0, "has a Go build ID, but no GNU build ID")

@@ -47,6 +47,7 @@ var packageChecks = []func(p *pkg) error{
 	checkPEPairs,
 	checkELFPairs,
 	checkMachOPairs,
+	excuseEmptyDSYMs,
 	checkWasmPairs,
 	checkBundles,
 	checkLines,

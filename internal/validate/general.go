@@ -59,7 +59,7 @@ func symbolName(name string) bool {
 // ignored even if it was named, because patterns such as *.deb name archives of all kinds.
 func Ignored(f File, id Identity) bool {
 	name := ServedName(f.Path, f.SHA256)
-	if !f.Explicit && (rightlyNamed(name, id) || compilerTest(f.Path)) {
+	if !f.Explicit && (rightlyNamed(name, id) || compilerTest(f.Path) || isAndroidData(f.Path, id)) {
 		return true
 	}
 	switch {

@@ -59,12 +59,12 @@ func checkLines(p *pkg) error {
 		return err
 	}
 	excusesRuntimes := p.excusesRuntimes()
-	pyInstaller := p.findPyInstallerLaunchers()
+	pyInstaller, xcodeStubs := p.findPyInstallerLaunchers(), p.findXcodeStubs()
 	for _, s := range p.subjects {
 		without := slices.DeleteFunc(slices.Clone(s.programs), func(g program) bool { return g.Lines || g.NoCode || x.has(s, g) })
 		lacksDebugInfo := len(without) > 0 || s.hasFound(debugMissing...)
 		binary := exempt.Binary{Runtime: s.runtimeKind(), HasLines: !lacksDebugInfo}
-		if launchers[s] || pyInstaller[s.Path] {
+		if launchers[s] || pyInstaller[s.Path] || xcodeStubs[s] {
 			binary.Runtime = runtimes.Launcher
 		}
 		isExempt := lacksDebugInfo && exempt.Of(binary) != catalog.NotExempt
@@ -103,6 +103,9 @@ func (s *subject) missingIDCode() string {
 
 // lacksIDForLines reports whether s is a binary or a debug file that debuggers cannot request.
 func (s *subject) lacksIDForLines() bool {
+	if f, ok := s.facts.(*elfFacts); ok && f.isDartForApple() { // its binary gets its lines from a dSYM
+		return false
+	}
 	return s.missingIDCode() != "" && (len(s.programs) > 0 || s.quality[catalog.QualityLines])
 }
 

@@ -101,6 +101,7 @@ var otherMagics = []struct {
 	{0, "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"},          // documents of Microsoft Office
 	{0, "!<<PDB:"},                                   // the Portable Data Base of simulation programs
 	{0, "\x27\x05\x19\x56"}, {0, "\xd0\x0d\xfe\xed"}, // boot.scr of U-Boot, as a legacy image and as a device tree
+	{0, "dex\n0"}, {0, "XABA"}, {0, "XALZ"}, // Android's bytecode, and the assemblies of .NET for Android
 	{0, "\r\nSYSLINUX"},                                                    // ldlinux.sys
 	{60, "BOOKMOBI"}, {60, "TEXtREAd"}, {60, "PNRdPPrs"}, {60, "DataPlkr"}, // books in the database format of Palm OS, .pdb
 }

@@ -93,6 +93,9 @@ func oneLinkELF(a, b *input) bool {
 		alike := func(s, t *elf.Section) bool { return s.Addr == t.Addr && s.Size == t.Size }
 		return slices.EqualFunc(p, q, alike) && equalSections(x, p, y, q)
 	}
+	if x.Dart() && y.Dart() { // the build ID is a hash of the code alone, so the debug files may differ
+		return slices.Equal(x.Code(), y.Code())
+	}
 	dx, dy := x.DebugLine(), y.DebugLine() // which dwz leaves as it is
 	if dx == nil && dy == nil {
 		dx, dy = x.DebugInfo(), y.DebugInfo()

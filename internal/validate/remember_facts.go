@@ -55,6 +55,7 @@ type rememberedELF struct {
 	Units                     dwarf.Facts // without the faults, which are findings already
 	SplitUnits                []uint64
 	SplitFile, SplitCollected bool // .dwo, .dwp
+	Dart                      bool
 }
 
 // freezeFacts reports false for facts that have no mirror.
@@ -80,7 +81,7 @@ func freezeFacts(facts any) (rememberedFacts, bool) {
 		units := f.units
 		units.Faults = nil
 		return rememberedFacts{ELF: &rememberedELF{
-			f.machine, f.text, f.mini, f.build, f.exe, f.split, f.debug, f.dwarf, f.link, f.alt, units, f.splitUnits, f.dwo, f.dwp,
+			f.machine, f.text, f.mini, f.build, f.exe, f.split, f.debug, f.dwarf, f.link, f.alt, units, f.splitUnits, f.dwo, f.dwp, f.dart,
 		}}, true
 	}
 	return rememberedFacts{}, false
@@ -112,6 +113,6 @@ func (r rememberedFacts) thaw() any {
 func (r *rememberedELF) thaw() *elfFacts {
 	return &elfFacts{
 		machine: r.Machine, text: r.Text, mini: r.Mini, build: r.Build, exe: r.Exe, split: r.Split, debug: r.Debug, dwarf: r.DWARF, link: r.Link, alt: r.Alt,
-		units: r.Units, splitUnits: r.SplitUnits, dwo: r.SplitFile, dwp: r.SplitCollected,
+		units: r.Units, splitUnits: r.SplitUnits, dwo: r.SplitFile, dwp: r.SplitCollected, dart: r.Dart,
 	}
 }

@@ -193,7 +193,7 @@ func TestFactsHaveMirrors(t *testing.T) {
 		validate.FactsPortable: {"id"},
 		validate.FactsMachO:    {"slices", "dsym"},
 		validate.FactsSlice:    {"arch", "uuid", "dwarf", "debugMap"},
-		validate.FactsELF:      {"machine", "text", "mini", "build", "exe", "split", "debug", "dwarf", "link", "alt", "units", "splitUnits", "dwo", "dwp"},
+		validate.FactsELF:      {"machine", "text", "mini", "build", "exe", "split", "debug", "dwarf", "link", "alt", "units", "splitUnits", "dwo", "dwp", "dart"},
 	} {
 		var got []string
 		for f := range reflect.TypeOf(facts).Elem().Fields() {

@@ -69,6 +69,8 @@ const levelOfLines = raftfsm.FeatureSharedIDs
 func CheckPolicy(ctx context.Context, c Client, fsm *raftfsm.FSM, p catalog.Policy) error {
 	need, what := 0, "line information"
 	switch {
+	case slices.Contains(p.Deny, validate.CodeOtherLines):
+		need, what = raftfsm.FeatureFacts, "different line numbers"
 	case slices.Contains(p.Deny, validate.CodePrivate):
 		need, what = raftfsm.FeatureReaders, "private symbols"
 	case slices.Contains(p.Deny, validate.CodeFewLines):

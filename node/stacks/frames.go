@@ -229,7 +229,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	disagree, err := m.variantsDisagree(ctx, l, at)
 	if disagree {
-		f.Guess = cmp.Or(f.Guess, guessOtherLines)
+		f.Guess = cmp.Or(f.Guess, guessOtherVariant)
 	}
 	return f, err
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
 )
 
 // A regular build's file gets a lower rank than an earlier one from a pull request, but lookups prefer it anyway. The validator does
@@ -12,7 +13,7 @@ import (
 // replacesPullRequest reports whether a finding is about a pull request's file, and debuggers will download the file of p instead.
 func (v *Validator) replacesPullRequest(p catalog.Package, r catalog.FileReport, digest catalog.Digest, f catalog.Finding) bool {
 	rivals := f.Links.Packages.Items()
-	isAboutRank := f.Code == "GEN-SAME-ID" || f.Code == "GEN-DUP"
+	isAboutRank := f.Code == "GEN-SAME-ID" || f.Code == "GEN-DUP" || f.Code == validate.CodeOtherLines
 	if p.IsPullRequest() || !isAboutRank || len(rivals) != 1 || !v.isPullRequestOf(p.Product, catalog.PackageID(rivals[0])) {
 		return false
 	}

@@ -19,7 +19,8 @@ import (
 // and that of a published .NET assembly: see published.go.
 //
 // To find such files, demoteAltered has a child process check the altered files together with the served ones, as if all
-// were in one package. If the policy denies GEN-SAME-ID, the package fails instead, unless the file belongs to the build system.
+// were in one package. If the policy denies GEN-SAME-ID or GEN-OTHER-LINES, the package fails instead, unless the file belongs to the
+// build system.
 func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) error {
 	altered, served, err := v.findConflicts(p, files, report)
 	if err == nil {
@@ -76,7 +77,7 @@ func (v *Validator) demoteAltered(ctx context.Context, p catalog.Package, files 
 			f.Message = namer.Replace(f.Message)
 			if v.replacesPullRequest(p, report.Files[i], files[i].SHA256, *f) {
 				f.Severity, f.Message = catalog.Info, replacedMessage(*f)
-			} else if f.Code == "GEN-SAME-ID" && !files[i].BuildSystem {
+			} else if (f.Code == "GEN-SAME-ID" || f.Code == validate.CodeOtherLines) && !files[i].BuildSystem {
 				policy.Weigh(f)
 			}
 		}

@@ -22,7 +22,7 @@ const (
 	Native              // another native runtime library, such as coreclr
 	Managed             // an assembly of the .NET libraries
 	PythonLauncher      // a Windows launcher that Python's packaging tools contain on every platform
-	Launcher            // a .NET or PyInstaller launcher, which has the name of its application, so KindOf cannot recognize it
+	Launcher            // a launcher of .NET, PyInstaller or Xcode, which has the name of its application, so KindOf cannot recognize it
 )
 
 // A File is what the caller knows about a binary.
@@ -38,7 +38,7 @@ type File struct {
 var (
 	compilerRuntime = lazyre.New(`^((vcruntime|msvcp|msvcr|concrt|vcomp|vccorlib|d3dcompiler_)\d.*|ucrtbase|api-ms-win-.*|` +
 		`lib(c\+\+_shared|stdc\+\+|gcc_s|winpthread|swift(core|_concurrency))([-_].*)?)$`)
-	nativeRuntime = lazyre.New(`^(mfcm?\d{3}[a-z]*|vcamp\d+|ld-(linux|musl).*|lib(c\+\+(abi)?|gomp|atomic|gfortran|quadmath)([-.][0-9a-f]+)*|` +
+	nativeRuntime = lazyre.New(`^(mfcm?\d{3}[a-z]*|vcamp\d+|ld-(linux|musl).*|libclang_rt\..*|lib(c\+\+(abi)?|gomp|atomic|gfortran|quadmath)([-.][0-9a-f]+)*|` +
 		`createdump|(lib)?(coreclr(traceptprovider)?|clr(jit|gc|gcexp|etwrc|compression|interpreter)|dbgshim|` +
 		`host(fxr|policy)|nethost|mscor(daccore(_.*)?|dbi|rc(\.debug)?)|msquic|system\..*native(\..*)?)|` +
 		`microsoft\.diasymreader\.native\..*|aspnetcorev2_inprocess|ijwhost|directwriteforwarder|.*_cor3)$`)
@@ -59,7 +59,7 @@ func KindOf(f File) Kind {
 		return None
 	case IsCompilerLibrary(stem):
 		return Compiler
-	case nativeRuntime().MatchString(stem):
+	case nativeRuntime().MatchString(stem), xcodeLibrary().MatchString(path.Base(f.Path)):
 		return Native
 	case hasManagedName && !f.NotMicrosoftAssembly, stem == "system" && f.IsAssembly:
 		return Managed

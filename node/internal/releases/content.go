@@ -84,6 +84,7 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 	c.dropBundledDependencies()
 	c.markLaunchers()
 	c.markPyInstallerLaunchers()
+	c.markXcodeStubs()
 	return c
 }
 

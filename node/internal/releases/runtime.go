@@ -51,6 +51,22 @@ func (c *content) markPyInstallerLaunchers() {
 	}
 }
 
+// markXcodeStubs marks the executables that only load the code of a Debug build, and their dSYMs.
+func (c *content) markXcodeStubs() {
+	var files []string
+	for i := range c.parts {
+		if p := &c.parts[i]; p.kind == catalog.KindMachO {
+			files = append(files, p.path)
+		}
+	}
+	stubs := runtimes.XcodeStubs(files)
+	for i := range c.parts {
+		if p := &c.parts[i]; p.kind == catalog.KindMachO && stubs[p.path] {
+			p.runtime = runtimes.Launcher
+		}
+	}
+}
+
 // markCompilerLibrary classifies a placeholder, whose name may have been recorded before it was known as a compiler's.
 func (p *part) markCompilerLibrary() {
 	if runtimes.IsCompilerLibrary(p.stem) {

@@ -27,7 +27,7 @@
 #   compilers  g++, MinGW and rustc, whose debug information tests read, and patchelf; wants debuggers and clients
 #   toolchains current compilers, linkers and build systems in CACHE/toolchains; needs micromamba. Delete that directory to update them
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
-#   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read
+#   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read; with micromamba also the Dart SDK in CACHE/dart
 #   causes     libc++, zlib, and Chromium for its Crashpad handler
 #   planted    the libraries of the programs in which make bench plants bugs
 #   m32        the libraries that gcc -m32 links with
@@ -53,6 +53,7 @@ DOTNET=10.0
 OLDER_DOTNET="6.0 8.0"
 OLDER_SDKS="7.0 8.0 9.0" # 7.0 is the last one that contains the trimmer
 NODEJS=24
+DART=3.12
 SEAWEEDFS=4.18
 KUBERNETES=1.34
 TRAEFIK=3.7
@@ -163,6 +164,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	profiler) "$here/npmtools.sh" profiler >&2 && nodejs "$("$here/cachedir.sh")/nodejs" ;;
 	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
 	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
+	stacktexts) conda_program "$("$here/cachedir.sh")/dart" dartaotruntime dart-sdk=$DART ;;
 	symupload) "$here/symupload.sh" >&2 ;;
 	perf) pprof "$("$here/cachedir.sh")/pprof" && "$here/core2md.sh" >&2 ;;
 	toolchains) toolchains "$("$here/cachedir.sh")/toolchains" ;;

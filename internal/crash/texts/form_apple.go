@@ -92,6 +92,9 @@ func (t *appleReader) frame(line string) bool {
 	case isNumber(from) && from != name: // the line may have lost the last digits of the offset
 		f.Offset = address - min(address, parseHex(from[2:]))
 	}
+	if t.replacesInlined(number, address, f) {
+		return true
+	}
 	switch {
 	case strings.Contains(t.next.Name, " Backtrace"):
 		t.addAs(allReturn, number, f)
@@ -104,6 +107,20 @@ func (t *appleReader) frame(line string) bool {
 	if isThrow(number, m[2]) {
 		t.adoptBacktrace()
 	}
+	return true
+}
+
+// replacesInlined reports whether the last frame is an inlined call in the function of f, and then replaces it. Reports from TestFlight
+// don't mark inlined calls, but repeat the address with another function.
+func (t *appleReader) replacesInlined(number int, address api.Hex, f api.CrashFrame) bool {
+	if !t.within() || number != t.number+1 || len(t.pending) == 0 || t.pending[len(t.pending)-1].address != address {
+		return false
+	}
+	last := &t.lastThread().Frames[len(t.lastThread().Frames)-1]
+	if last.Symbol == "" || f.Symbol == "" || last.Symbol == f.Symbol || len(f.Symbol) > maxSymbol {
+		return false
+	}
+	last.Function, last.Symbol, last.Offset, t.number = api.Shorten(f.Function), f.Symbol, f.Offset, number
 	return true
 }
 

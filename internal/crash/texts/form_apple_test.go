@@ -29,6 +29,9 @@ var _ = addSamples(map[string]sample{
 	"exception that AppKit caught": {appKitReport("EXC_BREAKPOINT", "libobjc.A.dylib"), `EXC_BREAKPOINT
 [0 Last Exception Backtrace] libobjc.A.dylib+0x2cd8:R App+0x200:R
 *[0 Thread 0] AppKit+0x11fc`},
+	"TestFlight report with inlined calls and a recursion": {"Thread 0 Crashed:\n0   App 0x0000000104a00200 check() + 4 (Cart.swift:3)\n" +
+		"1   App 0x0000000104a00200 price() + 16\n2   App 0x0000000104a00300 sum() + 8\n3   App 0x0000000104a00300 sum() + 8\n", `
+*[0 Thread 0] App!price()+0x10 App!sum()+0x8:R App!sum()+0x8:R`},
 	"earlier exception": {appKitReport("EXC_BAD_ACCESS", "libobjc.A.dylib"), `EXC_BAD_ACCESS
 [0 Application Specific Backtrace 0] libobjc.A.dylib+0x2cd8:R App+0x200:R
 *[0 Thread 0] AppKit+0x11fc`},

@@ -10,13 +10,14 @@ import (
 
 // signatureOf returns the signature of a stack whose words are module!function or module!function@file. Only app is the application's.
 func signatureOf(thread, words string) api.Signature {
-	crash, s := &api.Crash{}, &api.Stacks{Threads: []api.Stack{{Name: thread}}}
+	crash, s := &api.Crash{System: api.SystemInfo{OS: "Android"}}, &api.Stacks{Threads: []api.Stack{{Name: thread}}}
 	for i, word := range strings.Fields(words) {
 		f := api.Frame{Frame: i, ModuleOffset: new(api.Hex(i))}
 		f.Module, f.Function, _ = strings.Cut(word, "!")
 		f.Function, f.File, _ = strings.Cut(f.Function, "@")
 		s.Threads[0].Frames = append(s.Threads[0].Frames, f)
-		crash.Modules = append(crash.Modules, api.CrashModule{Name: f.Module, System: f.Module != "app"})
+		isJava := slices.Contains([]string{"base.odex", "boot-framework.oat", "memfd:jit-cache"}, f.Module)
+		crash.Modules = append(crash.Modules, api.CrashModule{Name: f.Module, System: isJava, Vendor: f.Module != "app"})
 		s.Modules = append(s.Modules, api.StackModule{Filename: f.Module, LoadedSymbols: true})
 	}
 	return Of(crash, s)

@@ -2,9 +2,9 @@ package signature
 
 import (
 	"slices"
+	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/crash/loaded"
 )
 
 // This file has the rules for stacks of Android and Apple's systems that don't reach application code.
@@ -18,10 +18,15 @@ var (
 )
 
 // withoutJavaCallers removes the Java code that has called native code, because its frames depend on whether Android has compiled it.
-func withoutJavaCallers(calls []call) []call {
-	i := slices.IndexFunc(calls, func(c call) bool {
-		return jniTrampoline.Matches(c.name) || loaded.IsJavaFile(c.frame.Module) || loaded.IsCodeInMemory(c.frame.Module)
-	})
+func withoutJavaCallers(crash *api.Crash, calls []call) []call {
+	if crash.System.OS != "Android" {
+		return calls
+	}
+	isJava := map[string]bool{}
+	for _, m := range crash.Modules { // Android's libraries are Vendor, so System leaves only Java code and the vDSO
+		isJava[m.Name] = m.System && !strings.Contains(m.Name, "vdso")
+	}
+	i := slices.IndexFunc(calls, func(c call) bool { return jniTrampoline.Matches(c.name) || isJava[c.frame.Module] })
 	if i <= 0 {
 		return calls
 	}

@@ -128,7 +128,7 @@ func (r *reader) belowHandlers(thread int, calls []call) []call {
 func (r *reader) firstCalls(sig *api.Signature, calls, own []call) (used []call, key []string) {
 	s := r.stacks
 	if len(own) == 0 || isThrownInEventLoop(s.Threads[sig.Thread], calls) {
-		calls = withoutJavaCallers(calls)
+		calls = withoutJavaCallers(r.crash, calls)
 		sig.Note, sig.Guess = "no application code", "the stack trace contains no application code, so the group may mix different bugs"
 		used = firstDistinct(filter(calls, func(c call) bool { return c.module != nil || c.name != "" }), exactDepth, call.exactName)
 		return used, append(names(used, call.exactName), s.Info.Type, s.Build.Product)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"testing"
@@ -88,6 +89,36 @@ func TestAcceptLongPaths(t *testing.T) {
 		stored, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "shop", Version: "1", Gaps: []api.ReleaseGap{gap}})
 		if err != nil || len(stored.Acceptances) != len(gap.Paths) {
 			t.Errorf("AcceptGaps = %d acceptances, %v, want %d", len(stored.Acceptances), err, len(gap.Paths))
+		}
+	})
+}
+
+// TestBinaryWithoutCode pushes a DLL that only forwards exports, after a failed push of a DLL with code. Neither has its PDB.
+func TestBinaryWithoutCode(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		push := func(key string, files ...content) catalog.Package {
+			request := api.OpenRequest{IdempotencyKey: key, Product: "shop", Version: "1", Policy: &catalog.Policy{Deny: []string{"GEN-NOLINES"}}}
+			id := n.openAs(request, files...)
+			n.commit(id, files...)
+			return n.await(id).Package
+		}
+		withCode := symfiletest.PE{Timestamp: 1, Records: []symfiletest.CodeView{{GUID: symid.GUID{1}, Age: 1, Path: "shop3.pdb"}}}.Bytes()
+		forwarder := slices.Clone(withCode)
+		const readOnlyData = 0x40000040
+		binary.LittleEndian.PutUint32(forwarder[symfiletest.PESectionsOff+36:], readOnlyData)
+
+		failed := push("first", content{"shop3.dll", withCode}, tinyELF(t, "tiny.so", false))
+		good := push("second", content{"shop3.dll", forwarder}, tinyELF(t, "tiny.so", false))
+		if failed.State != catalog.StateFailed || good.State != catalog.StateGood || good.Warnings > 0 {
+			t.Fatalf("the packages are %s and %s with %d warnings, want failed, and good without any", failed.State, good.State, good.Warnings)
+		}
+		r, err := n.c.CheckRelease(t.Context(), api.ReleaseRequest{Product: "shop", Version: "1"})
+		if err != nil || !r.Complete {
+			t.Errorf("gaps = %+v, %v, want none", r.Gaps, err)
+		}
+		if st, err := n.c.PackageDetails(t.Context(), failed.ID); err != nil || st.FixedBy != good.ID {
+			t.Errorf("the failure is fixed by %q, %v, want %s", st.FixedBy, err, good.ID)
 		}
 	})
 }

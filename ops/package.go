@@ -214,8 +214,9 @@ type shown struct {
 	BuiltAt     string            `json:"built_at,omitempty"`
 	Origin      *catalog.Origin   `json:"origin,omitempty"` // who pushed it
 
-	DeletedAt  string          `json:"deleted_at,omitempty"`
-	Protection *api.Protection `json:"protection,omitempty"`
+	DeletedAt  string            `json:"deleted_at,omitempty"`
+	Protection *api.Protection   `json:"protection,omitempty"`
+	FixedBy    catalog.PackageID `json:"fixed_by,omitempty"`
 }
 
 func (r *remote) shown(ctx context.Context, id catalog.PackageID) (shown, error) {
@@ -250,7 +251,7 @@ func newShown(st api.PackageStatus) shown {
 		Product: st.Product, Version: st.Version, Labels: st.Labels, Comment: st.Comment, Bytes: st.Bytes, Reason: st.Reason,
 		Checked: st.Checked, Errors: st.Errors, Warnings: st.Warnings, OpenedAt: rfc3339(st.OpenedAt),
 		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Origin: st.Origin,
-		DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection,
+		DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.FixedBy,
 	}
 	d.Findings = append(d.Findings, st.Findings...)
 	return d
@@ -268,7 +269,7 @@ func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
 		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", string(d.State)},
 		{"built", d.BuiltAt}, {"opened", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt}, {"deleted", d.DeletedAt},
-		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin},
+		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin}, {"fixed by", string(d.FixedBy)},
 		{"policy of push", catalog.PolicyOf(d.Policy).String()}, {"policy applied", catalog.PolicyOf(d.Judged).String()},
 	}
 	if d.Protection != nil && d.Protection.Reason != d.Pin {

@@ -119,6 +119,8 @@ type PackageStatus struct {
 	FilesExpired bool `json:"files_expired,omitempty"`
 	// Protection is set in a response to ?protection=true if the package is protected.
 	Protection *Protection `json:"protection,omitempty"`
+	// FixedBy is set in a response to ?fix=true if a good package has replaced this failed one.
+	FixedBy catalog.PackageID `json:"fixed_by,omitempty"`
 }
 
 // QueueProgress describes the packages of all products that were committed before a package, and have no verdict yet.

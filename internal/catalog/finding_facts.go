@@ -30,6 +30,7 @@ const (
 	ReasonScratchFile   Reason = "scratch-file"   // the same, and it is not served
 	ReasonBundledUnused Reason = "bundled-unused" // a bundled dependency that is not served
 	ReasonSameCode      Reason = "same-code"      // debuggers get another file with the same code
+	ReasonNoCode        Reason = "no-code"        // the binary has no code, so it needs no debug information
 	ReasonNothingServed Reason = "nothing-served" // the finding is an error, because the package has no file that can be served
 )
 

@@ -34,6 +34,7 @@ var oldReasons = map[string]Reason{
 	"this build system file is not served":                              ReasonScratchFile,
 	"this bundled file is not served":                                   ReasonBundledUnused,
 	"debuggers get that file, which has the same code":                  ReasonSameCode,
+	"this is normal for a binary without code":                          ReasonNoCode,
 }
 
 // oldDebugFiles has the texts before and at the end of the name of a debug file in a message.

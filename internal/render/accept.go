@@ -8,8 +8,10 @@ import (
 // MaxAcceptedFiles is the most files that a suggested `release accept` command names.
 const MaxAcceptedFiles = 100
 
-// The advice of some findings contains this command.
-const acceptTemplate = "symkeep release accept PRODUCT FILE"
+const (
+	acceptCommand  = "symkeep release accept "
+	acceptTemplate = acceptCommand + "PRODUCT FILE" // part of the advice of some findings
+)
 
 // AcceptCommand returns the command that accepts the gaps of files in all versions of a product.
 func AcceptCommand(product string, files ...string) string {
@@ -17,7 +19,7 @@ func AcceptCommand(product string, files ...string) string {
 	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
 		args = append([]string{"--"}, args...)
 	}
-	return "symkeep release accept " + CommandLine(args...)
+	return acceptCommand + CommandLine(args...)
 }
 
 // FillAcceptCommand puts a product and a file into the `release accept` command in a finding's advice, if it has one.
@@ -28,7 +30,7 @@ func FillAcceptCommand(advice, product, file string) string {
 // extendAcceptCommand adds files to a command that FillAcceptCommand has completed.
 func extendAcceptCommand(advice string, files []string) string {
 	end := strings.LastIndex(advice, "`")
-	if len(files) == 0 || !strings.Contains(advice, "`symkeep release accept ") || strings.Contains(advice, acceptTemplate) {
+	if len(files) == 0 || !strings.Contains(advice, "`"+acceptCommand) || strings.Contains(advice, acceptTemplate) {
 		return advice
 	}
 	return advice[:end] + " " + CommandLine(files...) + advice[end:]

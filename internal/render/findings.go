@@ -38,7 +38,7 @@ type group struct {
 	files        int    // for findings about the package: number of findings
 	last         string // path of the last finding
 	named        []named
-	waivable     []string // names of the files after the first one, if a waiver excuses the finding
+	waivable     []string // names of the files, if a waiver excuses the finding
 	rank         int      // of causes.Cause
 	consequences consequences
 }
@@ -101,14 +101,19 @@ func (a *Findings) addCause(c causes.Cause) {
 
 func (g *group) addWaivable(c causes.Cause) {
 	name := CleanLine(symid.BaseName(c.Path))
-	fits := len(g.waivable) < MaxAcceptedFiles && !strings.HasPrefix(name, "-")
-	if g.files > 1 && fits && validate.HasTrait(c.Code, validate.MissingLines|validate.Unserved) && !slices.Contains(g.waivable, name) {
+	fits := len(g.waivable) < MaxAcceptedFiles && (g.files == 1 || !strings.HasPrefix(name, "-"))
+	if fits && validate.HasTrait(c.Code, validate.MissingLines|validate.Unserved) && !slices.Contains(g.waivable, name) {
 		g.waivable = append(g.waivable, name)
 	}
 }
 
 // fullAdvice returns the advice of the first finding, with a command that covers the files of all of them.
-func (g *group) fullAdvice() string { return extendAcceptCommand(g.advice, g.waivable) }
+func (g *group) fullAdvice() string {
+	if len(g.waivable) == 0 {
+		return g.advice
+	}
+	return extendAcceptCommand(g.advice, g.waivable[1:])
+}
 
 // AddAll adds all findings about one file.
 func (a *Findings) AddAll(path string, findings []catalog.Finding) {
@@ -160,13 +165,14 @@ type Group struct {
 	Found        []string // texts about the first files, which begin with the path
 	Files        int      // number of files with such findings
 	Advice       string
-	Consequences string // a sentence; empty if there are none
+	Waivable     []string // names of the first files, if accepting their gaps excuses the finding
+	Consequences string   // a sentence; empty if there are none
 }
 
 // Groups returns the findings by code: errors first, then those with the most files.
 func (a *Findings) Groups() (groups []Group) {
 	for _, g := range a.byImportance() {
-		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.fullAdvice(), g.check.Advice), Consequences: g.consequences.text()}
+		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.fullAdvice(), g.check.Advice), Waivable: g.waivable, Consequences: g.consequences.text()}
 		out.Summary, _, _ = strings.Cut(g.check.Summary, "; ")
 		for _, n := range g.named {
 			out.Found = append(out.Found, strings.TrimPrefix(n.path+": "+n.found, ": "))

@@ -40,7 +40,7 @@ var Codes = []Code{
 	{"GEN-SOURCE", catalog.Warning, 0, "a source file is not served", "Push each source file once, in the same package as the binary that was compiled from it"},
 	{"GEN-NOSOURCE", catalog.Info, 0, "some source files referenced by the debug info are missing from the package", "Push from the build machine, and add --source-root FROM=TO if the sources were compiled under a different path; for deb and rpm files, also push the packages that contain the sources"},
 	{"GEN-NOLINES", catalog.Warning, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary; reported only with `symkeep push --require lines` or a policy that denies this code, and not an error if another package provides the line information",
-		"Push the debug file, PDB or dSYM from the same build; if the build produces no debug info, compile with -g (MSVC: /Zi, Cargo: debug = \"line-tables-only\"); for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"},
+		"Push the debug file, PDB or dSYM from the same build, or compile with -g or /Zi" + thirdPartyAdvice},
 	{"GEN-FEWLINES", catalog.Warning, MissingLines | UselessLines, "less than 2% of the code has line information, and that part does not appear to be application code",
 		"Compile all of your sources with -g (MSVC: /Zi); if you use link-time optimization on macOS or iOS, link with -Wl,-object_path_lto,FILE so that dsymutil can find the debug info"},
 	{"GEN-PRIVATE", catalog.Warning, 0, "the file contains private symbols or source code; reported only with --require stripped, which makes it an error",
@@ -100,9 +100,9 @@ var Codes = []Code{
 
 	{"ELF-HDR", catalog.Error, corrupt | Unchecked | Unreadable, "the ELF header is corrupt", "Copy the file from the build output again"},
 	{"ELF-TRUNC", catalog.Error, corrupt | Unchecked | Truncation | Lost, "the ELF file is truncated", "Copy the file from the build output again; a copy or upload was probably interrupted"},
-	{"ELF-NOID", catalog.Warning, Unserved, "not served: the ELF file has no build ID", "Link your own binaries with -Wl,--build-id (Go: -ldflags=-B=gobuildid); for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"},
+	{"ELF-NOID", catalog.Warning, Unserved, "not served: the ELF file has no build ID", "Link your own binaries with -Wl,--build-id (Go: -ldflags=-B=gobuildid)" + thirdPartyAdvice},
 	{"ELF-ID-SIZE", catalog.Warning, 0, "the build ID has an unusual length", "Link with -Wl,--build-id=sha1"},
-	{"ELF-ID0", catalog.Warning, Unserved, "not served: the build ID is all zeros", "Link your own binaries with -Wl,--build-id=sha1; for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"},
+	{"ELF-ID0", catalog.Warning, Unserved, "not served: the build ID is all zeros", "Link your own binaries with -Wl,--build-id=sha1" + thirdPartyAdvice},
 	{"ELF-ID-MULTI", catalog.Warning, 0, "the ELF file has more than one build ID, and debuggers disagree on which to use", "Relink it, and check whether objcopy or ld -r left an old build ID in the file"},
 	{"ELF-GOID", catalog.Info, 0, "the ELF file has only a Go build ID", "Link with -ldflags=-B=gobuildid (the default since Go 1.24), because debuggers look up files by their GNU build ID"},
 	{"ELF-NODEBUG", catalog.Warning, MissingLines | ExplainsNoLines | OwnDebugInfoMissing | NoDebugFile, "the ELF file contains no debug info", "Push the unstripped binary, or create a debug file with `objcopy --only-keep-debug` before stripping and push both files"},
@@ -125,8 +125,8 @@ var Codes = []Code{
 	{"MO-HDR", catalog.Error, corrupt | Unchecked | Unreadable, "the Mach-O load commands are corrupt", "Copy the file from the build output again"},
 	{"MO-TRUNC", catalog.Error, corrupt | Unchecked | Truncation | Lost, "the Mach-O file is truncated", "Copy the file from the build output again; a copy or upload was probably interrupted"},
 	{"MO-FAT", catalog.Error, corrupt | Unchecked | Truncation | Unreadable, "the universal (fat) Mach-O file is corrupt", "Copy the file from the build output again, or rerun lipo"},
-	{"MO-NOUUID", catalog.Warning, Unserved, "not served: a Mach-O slice has no UUID", "Link your own binaries without -no_uuid; for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"},
-	{"MO-UUID0", catalog.Warning, Unserved, "not served: the Mach-O UUID is all zeros", "Link your own binaries without -no_uuid; for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"},
+	{"MO-NOUUID", catalog.Warning, Unserved, "not served: a Mach-O slice has no UUID", "Link your own binaries without -no_uuid" + thirdPartyAdvice},
+	{"MO-UUID0", catalog.Warning, Unserved, "not served: the Mach-O UUID is all zeros", "Link your own binaries without -no_uuid" + thirdPartyAdvice},
 	{"MO-DSYM-EMPTY", catalog.Error, Unreadable, "the dSYM contains no debug info", "Build with -g, and run dsymutil on the build machine before the .o files are deleted"},
 	{"MO-DSYM-MISSING", catalog.Warning, MissingLines | ExplainsNoLines | NoDebugFile, "the binary's dSYM is not in the package", "Run dsymutil and push the dSYM as well"},
 	{"MO-DSYM-MISMATCH", catalog.Error, ExplainsNoLines | Mismatched, "a binary and its dSYM are from different builds", "Run dsymutil on the binary that you ship"},
@@ -163,3 +163,6 @@ var codeByID = func() map[string]*Code {
 	}
 	return m
 }()
+
+// thirdPartyAdvice ends the advice of findings that a waiver excuses. The validating node fills in the command.
+const thirdPartyAdvice = "; for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"

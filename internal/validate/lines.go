@@ -74,6 +74,9 @@ func checkLines(p *pkg) error {
 			p.excuseMissingLines(s, without, x, catalog.ReasonLauncher)
 		case isExempt && excusesRuntimes:
 			p.excuseMissingLines(s, without, x, catalog.ReasonRuntime)
+		case slices.ContainsFunc(s.programs, func(g program) bool { return g.NoCode }):
+			p.excuseMissingLines(s, nil, x, catalog.ReasonNoCode)
+			p.needs = slices.DeleteFunc(p.needs, func(n Need) bool { return n.File == s.No && !p.denies(n.Code) })
 		case slices.ContainsFunc(s.Keys, func(k catalog.RankedKey) bool { return x.noCode[k.Key.Index()] }):
 			p.drop(s, debugMissing...)
 		case p.denies(CodeNoLines) && s.lacksIDForLines():
@@ -122,9 +125,30 @@ func (s *subject) addMissingLines(code, text string, cause catalog.Finding) {
 		s.addWithAdvice(catalog.Warning, code, 0, "no line information in a supported DWARF version", dwarf6Advice)
 		return
 	}
-	s.add(code, 0, "%s", text)
+	advice := codeByID[code].Advice
+	if code == CodeNoLines {
+		advice = s.adviceOnLines(cause) + thirdPartyAdvice
+	}
+	s.addWithAdvice(catalog.Warning, code, 0, text, advice)
 	f := s.last()
 	f.Links, f.Facts.Variant, f.Facts.DebugFile = cause.Links, cause.Variant(), cause.DebugFile()
+}
+
+// adviceOnLines says how to get line information with the toolchain that has built s.
+func (s *subject) adviceOnLines(cause catalog.Finding) string {
+	switch {
+	case slices.ContainsFunc(s.programs, func(g program) bool { return g.Go }):
+		return "Remove -s and -w from -ldflags"
+	case s.isAssembly() || s.Kind == catalog.KindPortablePDB:
+		return "Build with DebugType=portable, and push the PDB"
+	case s.Kind == catalog.KindMachO:
+		return "Compile with -g, and push the dSYM"
+	case s.Kind == catalog.KindPDB || s.Kind == catalog.KindPE && strings.HasSuffix(symid.Fold(cause.DebugFile()), ".pdb"):
+		return "Compile with /Zi, and push the PDB"
+	case s.Kind == catalog.KindPE:
+		return "Compile with /Zi and push the PDB, or compile with -g for MinGW"
+	}
+	return "Compile with -g, and push the unstripped binary or its debug file"
 }
 
 // requireLines reports a program that has no lines under the one code for all formats. What

@@ -79,6 +79,7 @@ func TestNoLines(t *testing.T) {
 		{"boot image of Linux", []validate.File{file("vmlinuz", kernel)}, "info PE-NODEBUG-LINK", "info PE-NODEBUG-LINK"},
 		{"assembly", []validate.File{file("app.dll", assembly)}, "warning PE-NODEBUG-LINK", "error GEN-NOLINES"},
 		{"assembly of resources", []validate.File{file("app.resources.dll", resources)}, "", ""},
+		{"image without code or PDB", []validate.File{file("app.dll", noCode)}, "info PE-PDB-MISSING", "info PE-PDB-MISSING"},
 		{"PDB of an image without code", []validate.File{file("app.pdb", pdb.Bytes()), file("app.dll", noCode)}, "", ""},
 		{"portable PDB without positions", []validate.File{file("app.pdb", noPositions)}, "warning PDB-ORPHAN warning PPDB-NODOC", "error GEN-NOLINES warning PDB-ORPHAN"},
 		{"WebAssembly", []validate.File{file("demo.wasm", wasm)}, "", ""},

@@ -13,6 +13,7 @@ var reasonClauses = map[catalog.Reason]string{
 	catalog.ReasonScratchFile:   "this build system file is not served",
 	catalog.ReasonBundledUnused: "this bundled file is not served",
 	catalog.ReasonSameCode:      "debuggers get that file, which has the same code",
+	catalog.ReasonNoCode:        "this is normal for a binary without code",
 	catalog.ReasonNothingServed: "this is an error because no file in the package can be served",
 }
 

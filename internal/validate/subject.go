@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
+	"symkeep/internal/symid"
 )
 
 // MaxFindings is how many findings of one file are listed; the rest are counted.
@@ -73,6 +74,12 @@ func (s *subject) addWithAdvice(sev catalog.Severity, code string, off int64, te
 		msg = strings.ToValidUTF8(msg[:mostMessage], "") + "..."
 	}
 	s.found = append(s.found, located{Finding: catalog.NewFinding(code, sev, msg), off: off})
+}
+
+// NewFinding returns a finding about a file with the severity and the advice of its code.
+func NewFinding(code, file, text string) catalog.Finding {
+	c := codeByID[code]
+	return catalog.NewFinding(code, c.Severity, catalog.MessageParts{Name: symid.BaseName(file), Text: text, Advice: c.Advice}.Message())
 }
 
 // linkLast sets the links of the finding that was just added. Names and IDs come from the file, so it omits absurdly long ones.

@@ -90,6 +90,8 @@ type Report struct {
 	Files    []catalog.FileReport
 	Ignored  []int // numbers of files that a scan passes over; the agent does not upload them
 	Needs    []Need
+
+	OtherCode []OtherCode // only if some files are Stored
 }
 
 // A Need is a file that is not in the package, and that findings of one in it are about. Who
@@ -140,7 +142,13 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 	for i := range p.found {
 		opt.Policy.Weigh(&p.found[i])
 	}
-	return p.report(), nil
+	report := p.report()
+	if !slices.ContainsFunc(files, func(f File) bool { return f.Stored }) {
+		return report, nil
+	}
+	var err error
+	report.OtherCode, err = p.findOtherCode()
+	return report, err
 }
 
 // Findings returns what Package finds in one file that is alone.

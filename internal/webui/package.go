@@ -46,6 +46,18 @@ func (v packageView) CanUndelete() bool { return api.ChangeUndelete.Affects(v.Pa
 // CanRetry reports whether the package can be validated again.
 func (v packageView) CanRetry() bool { return api.ChangeRetry.Affects(v.Package) && !v.FilesExpired }
 
+// WaivableErrors returns the files whose errors go away if their gaps are accepted.
+func (v packageView) WaivableErrors() (files []string) {
+	for _, g := range v.Problems {
+		if g.Severity == catalog.Error {
+			files = append(files, g.Waivable...)
+		}
+	}
+	slices.Sort(files)
+	files = slices.Compact(files)
+	return files[:min(len(files), render.MaxAcceptedFiles)]
+}
+
 // CanDownload reports whether the package can be downloaded as a zip archive.
 func (v packageView) CanDownload() bool {
 	return v.State == catalog.StateGood && v.Files <= api.MaxZipFiles
@@ -195,6 +207,21 @@ func (u *UI) undeletePackage(r request) (outcome, error) {
 
 func (u *UI) retryPackage(r request) (outcome, error) {
 	id, o := onPackage(r, "The package will be validated again.")
+	return o, u.api.Retry(r.Context(), id)
+}
+
+// acceptAndRetry accepts that the selected files have no line information, and validates the package again.
+func (u *UI) acceptAndRetry(r request) (outcome, error) {
+	id, o := onPackage(r, "")
+	q := api.AcceptRequest{Product: r.param("product"), Reason: r.param("reason")}
+	q.Patterns = r.Form["file"]
+	if len(q.Patterns) == 0 {
+		return o, badInput("Select the files whose gaps you want to accept.")
+	}
+	if _, err := u.api.AcceptGaps(r.Context(), q); err != nil {
+		return o, err
+	}
+	o.Text = "Accepted the gaps of " + render.Count(len(q.Patterns), "file") + " in all versions of " + q.Product + ". The package will be validated again."
 	return o, u.api.Retry(r.Context(), id)
 }
 

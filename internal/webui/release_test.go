@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"strings"
 	"testing"
 
 	"symkeep/internal/api"
@@ -58,4 +59,24 @@ func TestPinOnReleasePage(t *testing.T) {
 	release.Behind = "no leader"
 	f.answers[check] = release
 	wantPage(t, f.submit("/ui/releases/pin", form), 400, "Nothing was pinned")
+}
+
+func TestAcceptOnPackagePage(t *testing.T) {
+	const page, row = "/ui/packages/" + string(pageID), "GET /api/v1/packages/" + string(pageID)
+	f := newFakeAPI(catalog.RolePusher, catalog.StateFailed)
+	wantPage(t, f.visit("GET", page), 200, "!Accept and validate", "!A later push")
+
+	noLines := []catalog.Finding{catalog.NewFinding("GEN-NOLINES", catalog.Error, "no line information")}
+	f.answers[row+"/files"] = api.FilesPage{Files: []catalog.File{{Path: "bin/pay.dll", Findings: noLines}, {Path: "bin/zip.dll", Findings: noLines}}}
+	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
+	wantPage(t, f.visit("GET", page), 200, "Accept and validate", `value="pay.dll"`, `value="zip.dll"`)
+	wantPage(t, f.submit(page+"/accept", "product=shop"), 400, "Select the files")
+	wantPage(t, f.submit(page+"/accept", "product=shop&file=pay.dll&file=zip.dll"), 200, "Accepted the gaps of 2 files")
+	asked := strings.Join(f.asked, "\n")
+	if !strings.Contains(asked, `["pay.dll","zip.dll"]`) || !strings.Contains(asked, "/retry") {
+		t.Errorf("requests:\n%s\nwant both files to be accepted, and a retry", asked)
+	}
+
+	f.answers[row] = api.PackageStatus{Package: catalog.Package{ID: pageID, State: catalog.StateFailed}, FixedBy: "LATER"}
+	wantPage(t, f.visit("GET", page), 200, `<a href="/ui/packages/LATER">A later push</a> has fixed it`)
 }

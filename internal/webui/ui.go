@@ -79,6 +79,7 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 		"POST /ui/cluster/alarms/clear":   u.clearAlarms,
 		"POST /ui/packages/{id}/delete":   u.deletePackage,
 		"POST /ui/packages/{id}/undelete": u.undeletePackage,
+		"POST /ui/packages/{id}/accept":   u.acceptAndRetry,
 		"POST /ui/packages/{id}/retry":    u.retryPackage,
 		"POST /ui/packages/{id}/pin":      u.pinPackage,
 		"POST /ui/releases/pin":           u.pinRelease,

@@ -40,8 +40,9 @@ type answerLine struct {
 type lastAnswer struct {
 	Error string `json:"error,omitempty"` // why the job failed
 
-	Findings []catalog.Finding `json:"findings,omitempty"` // on the package as a whole
-	Needs    []validate.Need   `json:"needs,omitempty"`
+	Findings  []catalog.Finding    `json:"findings,omitempty"` // on the package as a whole
+	Needs     []validate.Need      `json:"needs,omitempty"`
+	OtherCode []validate.OtherCode `json:"other_code,omitempty"`
 
 	Subject *dumps.Subject `json:"subject,omitempty"` // keys in the file of a keysRequest
 	NoKeys  string         `json:"useless,omitempty"` // why that file has no keys

@@ -52,7 +52,7 @@ func (r Runner) Validate(ctx context.Context, v Validation) (validate.Report, er
 		return v.job(&report)
 	})
 	if err == nil {
-		report.Findings, report.Needs = last.Findings, last.Needs
+		report.Findings, report.Needs, report.OtherCode = last.Findings, last.Needs, last.OtherCode
 	}
 	return report, err
 }
@@ -119,7 +119,7 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 			return last, err
 		}
 	}
-	return lastAnswer{Findings: report.Findings, Needs: report.Needs}, err
+	return lastAnswer{Findings: report.Findings, Needs: report.Needs, OtherCode: report.OtherCode}, err
 }
 
 // countEvery is how often a child writes the number of checked files.

@@ -27,6 +27,9 @@ type Config struct {
 	Members *members.Directory
 	Locator *lookup.Locator
 	Checked func() map[catalog.PackageID]int // returns how many files this node has checked, for each package that it validates
+
+	// FixOf returns the package that has replaced a failed one, or "".
+	FixOf func(context.Context, catalog.Package) (catalog.PackageID, error)
 }
 
 // A Service shows and changes packages. It is safe for concurrent use.
@@ -307,4 +310,9 @@ func changedBy(ctx context.Context, named string) string {
 		text = strings.ToValidUTF8(text[:catalog.MaxText], "")
 	}
 	return text
+}
+
+// PackageFix returns the good package that has replaced a failed one, or "".
+func (s *Service) PackageFix(ctx context.Context, p catalog.Package) (catalog.PackageID, error) {
+	return s.cfg.FixOf(ctx, p)
 }

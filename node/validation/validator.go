@@ -256,6 +256,9 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	if err := v.resolveNeeds(p, job, &report, previous); err != nil { // before demoteAltered, because it compares ranks
 		return verdict, err
 	}
+	if err := v.protectServed(ctx, p, files, &report, policy); err != nil {
+		return verdict, err
+	}
 	if err := v.demoteAltered(ctx, p, files, &report, policy); err != nil {
 		return verdict, err
 	}

@@ -36,7 +36,7 @@ func Packages(node PackageTable) symhttp.Group {
 	h := packages{node}
 	return group(
 		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, newest first").Filtered(),
-		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam), "show the state, verdict and findings of a package").Filtered(),
+		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam, fixParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
@@ -69,7 +69,14 @@ type protectionFinder interface {
 	PackageProtection(ctx context.Context, id catalog.PackageID) (*api.Protection, error)
 }
 
-// showPackage only includes the platforms and the protection on request, because finding them requires reading the package's file list.
+var fixParam = openapi.InQuery[bool]("fix", "include the package that has replaced this one, if it has failed")
+
+// A fixFinder is a PackageTable that can also find the push that has replaced a failed one.
+type fixFinder interface {
+	PackageFix(ctx context.Context, p catalog.Package) (catalog.PackageID, error)
+}
+
+// showPackage only includes the platforms, the protection and the fix on request, because finding them requires reading the package's file list.
 func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {
 	st, err := h.packageStatus(ctx, rq, id)
 	if err != nil {
@@ -82,6 +89,10 @@ func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catal
 	planner, ok := h.node.(protectionFinder)
 	if ok && err == nil && rq.QueryArgs().GetBool(protectionParam.Name) {
 		st.Protection, err = planner.PackageProtection(ctx, id)
+	}
+	fixes, ok := h.node.(fixFinder)
+	if ok && err == nil && st.State == catalog.StateFailed && rq.QueryArgs().GetBool(fixParam.Name) {
+		st.FixedBy, err = fixes.PackageFix(ctx, st.Package)
 	}
 	return st, err
 }

@@ -38,6 +38,16 @@ func (f *File) Code() ([]symfile.Range, error) {
 	return code, err
 }
 
+// Sections returns the code in each section of the image. Public and private PDBs of one link agree on it. It is empty for managed
+// code, and for an image that a tool has reordered.
+func (f *File) Sections() ([]symfile.Range, error) {
+	l, err := f.readCodeLayout()
+	if len(l.moves) > 0 {
+		return nil, err
+	}
+	return l.sections, err
+}
+
 // readCodeLayout reads the copy of the section table, the contributions and the OMAP. A PDB of managed code has none of them.
 // Source: LLVM, docs/PDB/DbiStream.rst, "Optional Debug Header Stream".
 func (f *File) readCodeLayout() (l codeLayout, err error) {

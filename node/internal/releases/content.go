@@ -44,6 +44,7 @@ type part struct {
 	names          bool // of functions
 	types, unwind  bool
 	warned         bool // a finding says that debug information is missing
+	noCode         bool // a finding says that the binary has no code
 	displaced      bool // another product owns its id
 	ambiguous      bool // a finding says that another program has, or may have, the same key
 	published      bool // it has the finding validate.CodePublished
@@ -189,6 +190,7 @@ func (p *part) addFinding(x catalog.Finding) {
 	case x.Code == catalog.CodeAltLink:
 		p.dwz = x.NeededKeys()
 	case validate.HasTrait(x.Code, validate.OwnDebugInfoMissing):
+		p.noCode = p.noCode || x.Reason() == catalog.ReasonNoCode
 		elsewhere := x.NeededKeys()
 		p.warned = p.warned || x.Severity != catalog.Info || validate.IsExcused(x) || len(elsewhere) > 0
 		if name, id, ok := x.MissingPDB(); ok {

@@ -52,6 +52,25 @@ func (s *Service) FixesFailure(ctx context.Context, p catalog.Package) (bool, er
 	return s.followsForgottenFailure(p, failed)
 }
 
+// FixOf returns the good package that has replaced a failed one. It returns "" if there is none, or if the failure is too old to compare.
+func (s *Service) FixOf(ctx context.Context, p catalog.Package) (catalog.PackageID, error) {
+	ctx = access.WithScope(ctx, catalog.Scope{Products: []string{p.Product}})
+	s.progressMu.Lock()
+	defer s.progressMu.Unlock()
+	failed, err := s.recentFailures(ctx)
+	for e, h := range failed {
+		if e.id != p.ID {
+			continue
+		}
+		compared, err := s.compareFailure(ctx, e, h)
+		if err != nil {
+			return "", err
+		}
+		return compared.fixedBy, nil
+	}
+	return "", err
+}
+
 // followsForgottenFailure reports whether the package before p failed, and is not among the recent failures.
 func (s *Service) followsForgottenFailure(p catalog.Package, recent map[*push]*history) (bool, error) {
 	previous, err := s.fsm.FailureBefore(p)

@@ -118,6 +118,8 @@ func flawedFirst(programs []*program) []*program {
 func (g *program) needsNoLines() bool {
 	m := g.main
 	switch {
+	case m.noCode:
+		return true
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.warned || p.lines }):
 		return false
 	case !m.image: // the common file of dwz has only declarations or strings

@@ -159,10 +159,12 @@ func shippedFile(f validate.File, r catalog.FileReport) catalog.File {
 		file.Keys = append(file.Keys, r.Keys[0].Key)
 	}
 	for _, x := range r.Findings {
-		if _, _, namesPDB := x.MissingPDB(); !namesPDB && x.Code != "ELF-DLINK-MISSING" { // older servers read its name from the message
+		hasNoCode := x.Reason() == catalog.ReasonNoCode
+		_, _, namesPDB := x.MissingPDB()
+		if !hasNoCode && !namesPDB && x.Code != "ELF-DLINK-MISSING" { // older servers read the name from the message
 			x.Message, x.Links, x.Facts = "", catalog.FindingLinks{}, catalog.FindingFacts{}
 		}
-		if x.Severity != catalog.Info {
+		if x.Severity != catalog.Info || hasNoCode {
 			file.Findings = append(file.Findings, x)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"symkeep/internal/render"
 	"symkeep/internal/sys/defuse"
 )
 
@@ -21,7 +22,7 @@ const (
 // work. Lines about state changes scroll above them. It redraws at most ten times
 // a second and starts no goroutine.
 type Bars struct {
-	// Verbose adds a line per file. Set it before the first event.
+	// Verbose adds a line per file and step. Set it before the first event.
 	Verbose bool
 
 	width func() int // columns
@@ -74,7 +75,7 @@ func (b *Bars) Report(e Event) {
 		b.remove(e.Path)
 	}
 	if text := b.n.line(e); text != "" {
-		b.draw(text + "\n")
+		b.draw(render.Fold(text, b.width()) + "\n")
 	}
 }
 

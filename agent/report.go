@@ -43,7 +43,7 @@ func WriteErrors(w io.Writer, r api.Result) error {
 func WriteVerdict(w io.Writer, r api.Result) error { return writeLines(w, []string{verdictLine(r)}) }
 
 func writeLines(w io.Writer, lines []string) error {
-	_, err := io.WriteString(w, Clean(strings.Join(lines, "\n")+"\n"))
+	_, err := io.WriteString(w, render.Fold(Clean(strings.Join(lines, "\n")+"\n"), render.Columns(w)))
 	return err
 }
 
@@ -92,7 +92,7 @@ func filesLines(r api.Result) []string {
 	}
 	lines := []string{"files    " + text}
 	if told := r.Sources; told != nil {
-		lines = append(lines, "sources  "+render.CleanLine(sourcesText(told.Files, told.Bytes, told.Note, told.Reasons)))
+		lines = append(lines, "sources  "+render.CleanLine(sourcesText(told.Files, told.Bytes, withoutUnchecked(told), told.Reasons)))
 	} else if sources.files > 0 {
 		lines = append(lines, "sources  "+sourcesText(sources.files, sources.bytes, "", ""))
 	}
@@ -103,6 +103,14 @@ func filesLines(r api.Result) []string {
 		lines = append(lines, "policy   "+p.String())
 	}
 	return lines
+}
+
+// withoutUnchecked returns the note about sources without the part about missing checksums, which users cannot change.
+func withoutUnchecked(s *api.ResultSources) string {
+	if s.Unchecked == 0 {
+		return s.Note
+	}
+	return s.IndexNote
 }
 
 func ignoredLine(paths []string) string {

@@ -46,7 +46,7 @@ func WriteFullReport(w io.Writer, r api.Result) error {
 		}
 	}
 	fmt.Fprintln(s, verdictLine(r))
-	_, err := io.WriteString(w, Clean(s.String()))
+	_, err := io.WriteString(w, render.Fold(Clean(s.String()), render.Columns(w)))
 	return err
 }
 

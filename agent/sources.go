@@ -84,7 +84,7 @@ func addSources(ctx context.Context, files []File, from *Sources, dir *extract.D
 	if err != nil {
 		return nil, nil, err
 	}
-	r.Note = strings.Trim(r.Note+"; "+note, "; ")
+	r.Note, r.IndexNote = strings.Trim(r.Note+"; "+note, "; "), note
 	report.Report(Event{Event: EventSources, Files: r.Files, Bytes: r.Bytes, Ignored: r.LeftOut, Unchecked: r.Unchecked, Message: r.Reasons, Note: r.Note})
 	files = slices.DeleteFunc(files, func(f File) bool { return f.Ignored && c.replaced[f.Path] })
 	return append(files, c.files...), r, nil

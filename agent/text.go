@@ -22,41 +22,42 @@ const maxSkipped = 5
 
 // A narrator turns events into lines for people.
 type narrator struct {
-	verbose  bool // a line per file
-	pairs    int
-	skipped  map[EventKind]int
-	archives int
-	retry    map[[2]string]bool // server and kind of reason -> it was told
+	verbose bool // a line per file
+	pairs   int
+	skipped map[EventKind]int
+	retry   map[[2]string]bool // server and kind of reason -> it was told
 }
 
 // line returns text without its end, or nothing if there is nothing to say. It is one line, but for errors
 // that were found.
 func (n *narrator) line(e Event) string {
-	if !n.verbose && n.aboutFile(e) {
+	if !n.verbose && (n.aboutFile(e) || n.isRoutine(e)) {
 		return ""
 	}
 	if e.Event == EventFound && len(e.Failures) > 0 {
 		return cmp.Or(CleanLine(e.Note), foundText(e.Failures)) + "\ncontinuing the push so that the server records the failed package; use --fail-fast to stop here instead"
 	}
-	text := CleanLine(n.text(e))
 	if e.Event == EventScanned && !n.verbose {
-		if n.archives > 0 {
-			text += "; " + render.Count(n.archives, "archive") + " extracted"
-		}
-		if more := n.skipped[EventSkipped] - maxSkipped; more > 0 {
-			text += "; " + render.Number(more) + " more skipped"
-		}
+		return "skipped " + render.Count(n.skipped[EventSkipped]-maxSkipped, "more file")
 	}
-	return text
+	return CleanLine(n.text(e))
+}
+
+// isRoutine reports whether e is a step of every push, whose result is in the report.
+func (n *narrator) isRoutine(e Event) bool {
+	switch e.Event {
+	case EventScanned:
+		return n.skipped[EventSkipped] <= maxSkipped
+	case EventSources, EventOpened, EventLacking, EventCommitted:
+		return true
+	}
+	return false
 }
 
 // aboutFile reports whether e is about one of many files, of which the next summary tells.
 func (n *narrator) aboutFile(e Event) bool {
 	switch e.Event {
-	case EventPaired, EventHalfMissing, EventUploaded: // findings say which half is missing
-		return true
-	case EventUnpacked:
-		n.archives++
+	case EventPaired, EventHalfMissing, EventUploaded, EventUnpacked: // findings say which half is missing
 		return true
 	case EventSkipped, EventSentRaw:
 		if n.skipped == nil {
@@ -169,9 +170,9 @@ func (n *narrator) pairLine(e Event) string {
 // lineEvery is how often progress makes a line in a log.
 const lineEvery = 10 * time.Second
 
-// Lines writes one line per state change, and a summary every ten seconds meanwhile.
+// Lines writes one line for each unusual event, and a summary of the progress every ten seconds.
 type Lines struct {
-	// Verbose adds a line per file. Set it before the first event.
+	// Verbose adds a line per file and step. Set it before the first event.
 	Verbose bool
 
 	now func() time.Time

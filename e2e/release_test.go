@@ -55,7 +55,7 @@ const releaseSteps = `
 0 push shop 2.3.0 @/2.3.0/arm
 0 check shop 2.3.0 --json | "complete":true
 0 package delete LAST
-0 package list --state deleted | trashed
+0 package list --state deleted | deleted
 3 check shop 2.3.0 | package undelete
 0 package undelete LAST
 

@@ -112,10 +112,13 @@ func completeRule(r *catalog.NotifyRule) error {
 			return err
 		}
 	}
-	if !r.Mails() {
+	if r.Webhook() != "" || r.SetsStatus() {
 		return nil
 	}
-	return checkAddresses(r.Addresses())
+	if err := checkAddresses(r.Addresses()); err != nil || r.Mails() {
+		return err
+	}
+	return fmt.Errorf("unknown target in %.80q: specify email addresses, author, pusher, webhook URL, github or gitlab: %w", r.Targets(), catalog.ErrInvalid)
 }
 
 // checkTarget returns an error if requests cannot be sent to the URL, or if they would send a secret to another host without

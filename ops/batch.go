@@ -177,5 +177,16 @@ func (b *batch) one(ctx context.Context, id catalog.PackageID) error {
 	if b.what == api.ChangeUndelete && st.Pin != "" {
 		render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("package %s is %s, so it does not expire until you unpin it", id, st.Pin))
 	}
-	return Printer{b.env, b.json}.Line(st.Package, "%s", render.Clean(fmt.Sprintf("package %s: %s %s is %s", st.ID, st.Product, st.Version, st.State)))
+	return Printer{b.env, b.json}.Line(st.Package, "%s", render.Clean(fmt.Sprintf("package %s of %s %s is %s", st.ID, st.Product, st.Version, b.outcome(st))))
+}
+
+// outcome describes a package after the change.
+func (b *batch) outcome(st api.PackageStatus) string {
+	switch {
+	case b.what == api.ChangeUnpin && st.Pin == "":
+		return "no longer pinned"
+	case b.what == api.ChangePin && st.Pin != "":
+		return "pinned"
+	}
+	return render.State(st.State)
 }

@@ -26,7 +26,7 @@ func withoutReason(f func(*api.Client, context.Context, catalog.PackageID) error
 
 // changeHelp contains the descriptions of the commands that changeCommand creates.
 var changeHelp = map[api.Change]string{
-	api.ChangeDelete: "Stop serving packages and move them to the trash, where they are listed as \"trashed\". You can\n" +
+	api.ChangeDelete: "Stop serving packages and move them to the trash. You can\n" +
 		"restore them for 14 days with `symkeep package undelete`. Their disk space is freed after about\n" +
 		"16 days.\n\n" +
 		"Select packages by ID, by product and version, or with filters. Except with IDs, the command does\n" +
@@ -135,9 +135,9 @@ func printPlan(env Env, what api.Change, p api.PackagesPlan, notes ...string) er
 		const indent = "      "
 		var table bytes.Buffer
 		w, now := render.Like(env.Stderr, &table, len(indent)), time.Now()
-		rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "BRANCH", "SIZE", "OPENED"}}
+		rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "BRANCH", "SIZE", "PUSHED"}}
 		for _, pkg := range p.Listed {
-			rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch],
+			rows = append(rows, []string{render.PackageID(w, pkg.ID), render.State(pkg.State), pkg.Product, pkg.Version, pkg.Labels[catalog.LabelBranch],
 				render.Size(pkg.Bytes), render.When(w, pkg.OpenedAt, now)})
 		}
 		if more := len(p.Packages) - len(p.Listed); more > 0 {

@@ -37,7 +37,7 @@ func packageList(env Env) *cobra.Command {
 		Short: "list packages, newest first",
 		Long: "List packages, newest first. A package contains the files from one push. If you combine filters,\n" +
 			"a package must match all of them.\n\n" +
-			"Deleted packages appear with the state \"trashed\" for as long as they can be restored.",
+			"Deleted packages are listed for as long as they can be restored.",
 		Example: "  symkeep package list --product app --state failed\n  symkeep package list --lost",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -96,7 +96,7 @@ func platforms(p catalog.Package) string {
 // listPackages prints JSON as it comes, so that a long list needs no memory.
 func listPackages(ctx context.Context, each eachPackage, p Printer, q api.PackagesQuery, limit int) error {
 	w, now := p.Env.Stdout, time.Now()
-	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "PLATFORM", "BRANCH", "FILES", "SIZE", "ERRORS", "WARNINGS", "OPENED", "PUSHED BY", "BUILT", "PINNED", "DELETED"}}
+	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "PLATFORM", "BRANCH", "FILES", "SIZE", "ERRORS", "WARNINGS", "PUSHED", "PUSHED BY", "BUILT", "PINNED", "DELETED"}}
 	var broken error
 	err := each(ctx, q, limit, func(pkg catalog.Package) {
 		if p.JSON {
@@ -116,7 +116,7 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 		if pkg.Pin != "" {
 			pinned = "pinned"
 		}
-		rows = append(rows, []string{render.PackageID(w, pkg.ID), string(pkg.State), pkg.Product, pkg.Version, platforms(pkg), branch, strconv.Itoa(pkg.Files),
+		rows = append(rows, []string{render.PackageID(w, pkg.ID), render.State(pkg.State), pkg.Product, pkg.Version, platforms(pkg), branch, strconv.Itoa(pkg.Files),
 			render.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned, deleted})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
@@ -267,8 +267,8 @@ func rfc3339(t time.Time) string {
 // writeHead prints what a report does not.
 func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
-		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", string(d.State)},
-		{"built", d.BuiltAt}, {"opened", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt}, {"deleted", d.DeletedAt},
+		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", render.State(d.State)},
+		{"built", d.BuiltAt}, {"pushed", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt}, {"deleted", d.DeletedAt},
 		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin}, {"fixed by", string(d.FixedBy)},
 		{"policy of push", catalog.PolicyOf(d.Policy).String()}, {"policy applied", catalog.PolicyOf(d.Judged).String()},
 	}

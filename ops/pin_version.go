@@ -92,7 +92,7 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 				continue
 			}
 			included = true
-			render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("the release includes package %s, which is %s, so debuggers do not get its files now", p.ID, p.State))
+			render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("the release includes package %s, which is %s, so debuggers do not get its files now", p.ID, render.State(p.State)))
 		case p.State == catalog.StateOpen || p.State == catalog.StateCommitted:
 			unfinished = fmt.Errorf("package %s is not pinned, because its push has not finished; run this command again later: %w", p.ID, catalog.ErrUnavailable)
 		case p.State == catalog.StateTrashed && p.Previous == catalog.StateGood:

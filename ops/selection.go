@@ -36,7 +36,7 @@ func (s *selection) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.version, "version", "", "filter by version, such as 1.2.*")
 	f.StringVar(&s.branch, "branch", "", "filter by branch; short for --label branch=`NAME`")
 	f.StringArrayVar(&s.labels, "label", nil, "filter by a `KEY=VALUE` label; may be repeated")
-	f.StringVar(&s.state, "state", "", "filter by state: open, committed, good, failed, stuck, deleted (shown as trashed), purged or expired")
+	f.StringVar(&s.state, "state", "", "filter by state: open, committed, good, failed, stuck, deleted, purged or expired")
 	f.StringVar(&s.by, "by", "", "filter by the token, user, user@host or address that pushed the package")
 	f.StringVar(&s.since, "since", "", "select packages pushed since `TIME`: 2026-05-17, 2026-05-17T08:30:00Z, or an age such as 7d")
 	f.StringVar(&s.until, "until", "", "select packages pushed up to `TIME`; a date includes that whole day in UTC")

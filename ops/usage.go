@@ -82,14 +82,14 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	if rest := len(parts) - limit; rest > 0 {
 		fmt.Fprintf(w, "and %s more: use a higher --limit\n", render.Number(rest))
 	}
-	fmt.Fprintf(w, "\npushed %s; deduplication saves %s, and compression saves %s\n",
+	_ = render.Linef(w, "\npushed %s; deduplication saves %s, and compression saves %s",
 		render.Size(u.Pushed), render.Size(u.Pushed-u.Unique), render.Size(max(u.Unique-u.Stored, 0)))
-	_, err := fmt.Fprintf(w, "stored %s, or %s with all copies\n", render.Size(u.Stored), render.Size(u.Copies))
+	err := render.Linef(w, "stored %s, or %s with all copies", render.Size(u.Stored), render.Size(u.Copies))
 	if u.Deleted > 0 {
-		_, err = fmt.Fprintf(w, "deleted packages use %s of this, which is freed about 16 days after deletion\n", render.Size(u.Deleted))
+		err = render.Linef(w, "deleted packages use %s of this, which is freed about 16 days after deletion", render.Size(u.Deleted))
 	}
 	if c := u.Catalog; c != nil {
-		_, err = fmt.Fprintf(w, "catalog: %s of at most %s files, counting every file of every push; %s\n", render.Number(int(c.Files)), render.Number(int(c.Limit)), catalogForecast(*c))
+		err = render.Linef(w, "catalog: %s of at most %s files, counting every file of every push; %s", render.Number(int(c.Files)), render.Number(int(c.Limit)), catalogForecast(*c))
 	}
 	return err
 }
@@ -103,9 +103,9 @@ func writeUsageAge(w io.Writer, u api.Usage) (err error) {
 	}
 	switch {
 	case u.Saved:
-		_, err = fmt.Fprintf(w, "counted %s ago, before the node restarted\n", ago)
+		err = render.Linef(w, "counted %s ago, before the node restarted", ago)
 	case age > time.Minute && len(u.Products) > 0:
-		_, err = fmt.Fprintf(w, "counted %s ago\n", ago)
+		err = render.Linef(w, "counted %s ago", ago)
 	}
 	return err
 }
@@ -113,10 +113,10 @@ func writeUsageAge(w io.Writer, u api.Usage) (err error) {
 // writeDisks says how full each disk is, and when it will be full.
 func writeDisks(w io.Writer, u api.Usage, now time.Time) (err error) {
 	for _, d := range u.Disks {
-		_, err = fmt.Fprintf(w, "disk of %s: %.0f %% used, %s free%s\n", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
+		err = render.Linef(w, "disk of %s: %.0f %% used, %s free%s", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
 	}
 	if len(u.Silent) > 0 {
-		_, err = fmt.Fprintf(w, "no response from %s\n", render.CleanLine(strings.Join(u.Silent, ", ")))
+		err = render.Linef(w, "no response from %s", render.CleanLine(strings.Join(u.Silent, ", ")))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 	"symkeep/ops"
 )
@@ -92,7 +93,7 @@ const maxIDs, maxRecent = 30, 200
 func packageIDs(ctx context.Context, c completing) (values []value) {
 	found, _ := c.servers.PackagesWithPrefix(ctx, c.typed, maxIDs)
 	for _, p := range found {
-		values = append(values, value{string(p.ID), fmt.Sprintf("%s %s, %s", p.Product, p.Version, p.State)})
+		values = append(values, value{string(p.ID), fmt.Sprintf("%s %s, %s", p.Product, p.Version, render.State(p.State))})
 	}
 	return values
 }

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"net/url"
 	"sync/atomic"
 
 	"symkeep/agent"
+	"symkeep/internal/render"
 )
 
 // A packageLink passes on the events of a push, and derives from them the address of the package in the web interface.
@@ -34,5 +34,5 @@ func (l *packageLink) write(w io.Writer, product, version string) {
 		return // the push has already used this URL
 	}
 	u.User = nil
-	fmt.Fprintf(w, "product %s, version %s: %s\n", product, version, u.JoinPath("ui/packages", string(e.Package)))
+	_ = render.Linef(w, "product %s, version %s: %s", product, version, u.JoinPath("ui/packages", string(e.Package)))
 }

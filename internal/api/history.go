@@ -26,6 +26,7 @@ type NodeHistory struct {
 	Node      string         `json:"node"`
 	Downloads []DayDownloads `json:"downloads"`
 	Disk      []DayDiskUsage `json:"disk"`
+	Symbols   int64          `json:"symbol_bytes,omitempty"` // the part of today's disk usage that stored files take
 }
 
 // DayDownloads counts debugger requests for binaries and debug symbols on one day.

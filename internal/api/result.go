@@ -27,6 +27,8 @@ type ResultSources struct {
 	Note      string `json:"note,omitempty"`    // about those, with examples, and about the source index
 	LeftOut   int    `json:"left_out"`          // named, and not in the package
 	Reasons   string `json:"reasons,omitempty"` // why, with examples
+
+	IndexNote string `json:"-"` // the part of Note that is about the source index
 }
 
 // A Failure is an error that was found.

@@ -95,17 +95,27 @@ func (r NotifyRule) Addresses() []string {
 	return slices.DeleteFunc(slices.Clone(r.To), func(to string) bool { return to == TargetAuthor || to == TargetPusher })
 }
 
-// Mails reports whether the targets of the rule are people to mail.
+// Mails reports whether all targets of the rule are people to mail.
 func (r NotifyRule) Mails() bool {
-	return !r.SetsStatus() && !slices.ContainsFunc(r.To, func(to string) bool { return strings.HasPrefix(to, TargetWebhook) })
+	return !slices.ContainsFunc(r.To, func(to string) bool { return !isPerson(to) })
+}
+
+// isPerson reports whether a target stands for an email address. Other kinds of targets are words, or begin with "KIND:".
+func isPerson(target string) bool {
+	kind, _, hasColon := strings.Cut(target, ":")
+	isGroup := strings.HasSuffix(target, ";") // RFC 5322, 3.4
+	hasKind := hasColon && !isGroup && !strings.ContainsAny(kind, `"<(@ `)
+	return target == TargetAuthor || target == TargetPusher || strings.Contains(target, "@") && !hasKind
 }
 
 // Webhook returns the URL of the rule's webhook, and an empty text if it has none.
 func (r NotifyRule) Webhook() string {
-	if r.Mails() || r.SetsStatus() {
-		return ""
+	for _, to := range r.To {
+		if url, ok := strings.CutPrefix(to, TargetWebhook); ok {
+			return url
+		}
 	}
-	return strings.TrimPrefix(r.To[0], TargetWebhook)
+	return ""
 }
 
 // Targets returns the targets as a text for people.

@@ -49,9 +49,6 @@ func (s *Notification) content() content {
 		c.Findings = append(c.Findings, oneLine(l))
 	}
 	p := s.Package
-	if p.Infos > 0 {
-		c.Findings = append(c.Findings, render.Count(p.Infos, "info")+" not shown")
-	}
 	var job, pusher, policy string
 	if p.Origin != nil {
 		job, pusher = p.Origin.Job, p.Origin.Pusher()
@@ -63,7 +60,7 @@ func (s *Notification) content() content {
 	c.Details = facts(
 		fact{"Package", string(p.ID)},
 		fact{"Files", fmt.Sprintf("%s, %s", render.Number(p.Files), render.Size(p.Bytes))},
-		fact{"Findings", fmt.Sprintf("%s, %s, %s", render.Count(p.Errors, "error"), render.Count(p.Warnings, "warning"), render.Count(p.Infos, "info"))},
+		fact{"Findings", fmt.Sprintf("%s, %s, %s", render.Count(p.Errors, "error"), render.Count(p.Warnings, "warning"), render.Count(p.Infos, "informational finding"))},
 		fact{"Policy", policy},
 		fact{"Pushed by", pusher},
 		fact{"Comment", p.Comment},

@@ -146,7 +146,7 @@ func TestMailOrder(t *testing.T) {
 	for _, part := range []string{m.Text, m.HTML} {
 		rest := part
 		var found bool
-		for _, want := range []string{"/ui/packages/", "release/1", "4b825dc6", "https://ci.example.org/7", "X-TRUNC", "X-PRIV", "2 infos not shown"} {
+		for _, want := range []string{"/ui/packages/", "release/1", "4b825dc6", "https://ci.example.org/7", "X-TRUNC", "X-PRIV", "2 informational findings"} {
 			if _, rest, found = strings.Cut(rest, want); !found {
 				t.Fatalf("%q is missing or too early:\n%s", want, part)
 			}

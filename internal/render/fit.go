@@ -87,7 +87,7 @@ func (g grid) shrink(room int) (widths []int, ok bool) {
 // leastWidth returns the narrowest column in which a cell is still readable.
 func leastWidth(cell string) int {
 	least := min(textWidth(cell), minProse)
-	for word := range strings.FieldsSeq(cell) {
+	for _, word := range words(cell) {
 		least = max(least, textWidth(word))
 	}
 	return least

@@ -20,9 +20,8 @@ const (
 	ErrorsLast
 )
 
-// Lines formats the findings in about room lines. If they need more, it shortens the least important ones
-// first: infos, then warnings, and among these the codes with few files. complete reports whether it has left
-// out nothing.
+// Lines formats the findings in about room lines. Each code of infos gets one line. If the others need more room, it shortens warnings
+// first, and among these the codes with few files. complete reports whether it has left out no part of a warning or error.
 func (a *Findings) Lines(room int, order Order) (text []string, complete bool) {
 	var blocks []*block
 	for _, g := range a.byImportance() {
@@ -61,6 +60,10 @@ type block struct {
 
 func newBlock(g *group) *block {
 	b := &block{group: g}
+	if g.severity == catalog.Info {
+		b.add(g.infoLine(), full, short, brief)
+		return b
+	}
 	title, runs, more := g.title(), g.runs(), g.files-len(g.named)
 	b.add(title, full, short)
 	if len(runs) == 1 {
@@ -108,13 +111,15 @@ func (b *block) add(text string, forms ...form) {
 
 // shortened reports whether the selected form omits something.
 func (b *block) shortened() bool {
+	if b.severity == catalog.Info {
+		return false
+	}
 	return b.form == brief || b.form == short && len(b.forms[short]) != len(b.forms[full]) || b.findings > len(b.named)
 }
 
 // fit shortens blocks, which are sorted by importance, until they have about room lines. It returns the
 // blocks that still do not fit as rest. It shortens an error to one line only after all warnings.
 func fit(blocks []*block, room int) (kept, rest []*block) {
-	shorten(blocks, room, catalog.Info, brief)
 	shorten(blocks, room, catalog.Warning, short)
 	shorten(blocks, room, catalog.Error, short)
 	shorten(blocks, room, catalog.Warning, brief)
@@ -171,6 +176,19 @@ func (g *group) title() string {
 		title += ": " + summary
 	}
 	return title
+}
+
+// infoLine describes a group of infos by its first file.
+func (g *group) infoLine() string {
+	line, first := fmt.Sprintf("%-8s %s", g.severity, g.label), g.named[0]
+	switch {
+	case first.path == "":
+	case g.files > 1:
+		line += " in " + Count(g.files, "file") + ", such as " + first.path
+	default:
+		line += " in " + first.path
+	}
+	return line + ": " + first.found
 }
 
 // A run has the names of files with the same text.

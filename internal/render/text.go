@@ -1,9 +1,7 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/sys/defuse"
 )
 
@@ -131,29 +130,10 @@ func Short(s string, limit int) string {
 	return strings.ToValidUTF8(s[:half]+".."+s[len(s)-half:], "?")
 }
 
-// Wrap writes text in lines of at most 120 characters, or fewer on a narrow Terminal, unless a word is longer. The first line
-// begins with head, and the others with the same number of blanks.
-func Wrap(w io.Writer, head, text string) error {
-	indent := utf8.RuneCountInString(head)
-	room := min(lineWidth, cmp.Or(Columns(w), lineWidth)) - indent
-	lines := strings.Join(breakLines(CleanLine(text), room, utf8.RuneCountInString), "\n"+strings.Repeat(" ", indent))
-	_, err := fmt.Fprintln(w, strings.TrimRight(head+lines, " "))
-	return err
-}
-
-// breakLines breaks a text at blanks into at least one line. A line is wider than room only if it is one word.
-func breakLines(text string, room int, measure func(string) int) (lines []string) {
-	line, at := "", 0
-	for i, word := range strings.Split(text, " ") {
-		n := measure(word)
-		switch {
-		case i == 0:
-		case at+1+n > room:
-			lines, line, at = append(lines, line), "", 0
-		default:
-			line, at = line+" ", at+1
-		}
-		line, at = line+word, at+n
+// State returns the word for a package's state. JSON and exports keep the value "trashed".
+func State(s catalog.State) string {
+	if s == catalog.StateTrashed {
+		return "deleted"
 	}
-	return append(lines, line)
+	return string(s)
 }

@@ -66,10 +66,10 @@ func (c Crash) UpstreamsToAdd() []string {
 	return UpstreamsToAdd(modules)
 }
 
-// WriteNext writes each advice in one line, so that its command can be copied.
+// WriteNext writes what to do next.
 func WriteNext(w io.Writer, advice []string) error {
 	for _, text := range advice {
-		if _, err := io.WriteString(w, "next: "+text+"\n"); err != nil {
+		if err := Linef(w, "next: %s", text); err != nil {
 			return err
 		}
 	}

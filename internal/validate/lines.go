@@ -74,7 +74,7 @@ func checkLines(p *pkg) error {
 			p.excuseMissingLines(s, without, x, catalog.ReasonLauncher)
 		case isExempt && excusesRuntimes:
 			p.excuseMissingLines(s, without, x, catalog.ReasonRuntime)
-		case slices.ContainsFunc(s.programs, func(g program) bool { return g.NoCode }):
+		case !s.failed() && slices.ContainsFunc(s.programs, func(g program) bool { return g.NoCode }):
 			p.excuseMissingLines(s, nil, x, catalog.ReasonNoCode)
 			p.needs = slices.DeleteFunc(p.needs, func(n Need) bool { return n.File == s.No && !p.denies(n.Code) })
 		case slices.ContainsFunc(s.Keys, func(k catalog.RankedKey) bool { return x.noCode[k.Key.Index()] }):

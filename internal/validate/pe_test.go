@@ -125,7 +125,7 @@ func TestPEChecks(t *testing.T) {
 	} {
 		rep := check(t, file(tt.file, tt.in))
 		got := strings.Join(codes(rep, 0), ",")
-		got = strings.Trim(strings.ReplaceAll(got, "warning PE-PDB-MISSING", ""), ",")
+		got = strings.Trim(strings.NewReplacer("warning PE-PDB-MISSING", "", "info PE-PDB-MISSING", "").Replace(got), ",")
 		if got != tt.want {
 			t.Errorf("%s: findings %q, want %q", tt.name, got, tt.want)
 		}

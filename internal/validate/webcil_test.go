@@ -31,7 +31,7 @@ func TestWebcil(t *testing.T) {
 			want    string
 		}{
 			"PDB of another build": {app, other.Bytes(), "error PE-PDB-MISMATCH"},
-			"no PDB":               {app, goodPE.Bytes(), "warning PE-PDB-MISSING"},
+			"no PDB":               {app, goodPE.Bytes(), "info PE-PDB-MISSING"}, // the assembly has no methods
 			"PDB inside":           {symfiletest.Webcil{PE: embedded, Version: version}.Bytes(), goodPE.Bytes(), "info PE-ABSPATH"},
 			"metadata":             {symfiletest.Webcil{PE: image, Version: version}.Damaged("BSJB"), pdb.Bytes(), "error PE-CLR"},
 			"sections":             {symfiletest.Webcil{PE: image, Version: version}.Damaged("\x02\x00\x00\x00"), pdb.Bytes(), "error WASM-HDR"},

@@ -14,7 +14,6 @@ import (
 
 const (
 	sourceContext = 3      // lines before and after the line of a frame
-	openExcerpts  = 10     // of each thread; the visitor has to unfold the others
 	maxRows       = 10_000 // on the page; a thread counts as one more
 	maxGaps       = 3      // above the stacks; the tables below have all
 )
@@ -180,7 +179,7 @@ func newCrashView(stacks api.Stacks) *crashView {
 }
 
 func newThreadView(t render.Thread) threadView {
-	v, excerpts := threadView{Thread: t}, 0
+	v, showsSource := threadView{Thread: t}, false
 	for _, run := range t.Runs() {
 		part := runView{Run: run}
 		for _, c := range run.Calls {
@@ -188,9 +187,8 @@ func newThreadView(t render.Thread) threadView {
 			if !run.Foreign { // most threads wait in the system, so their own code says more about them
 				row.Blamed, v.Top = v.Top == "", cmp.Or(v.Top, row.Name())
 			}
-			if row.Open = !run.Foreign && c.Source != nil && excerpts < openExcerpts; row.Open {
-				excerpts++
-			}
+			row.Open = !run.Foreign && c.Source != nil && !showsSource // more excerpts would push the callers off the screen
+			showsSource = showsSource || row.Open
 			part.Rows = append(part.Rows, row)
 		}
 		v.Parts = append(v.Parts, part)

@@ -58,10 +58,12 @@ type diskChart struct {
 }
 
 type diskLine struct {
-	Node   string
-	Color  int   // style.css defines lineColors of them
-	Latest int64 // bytes
-	Points []diskPoint
+	Node     string
+	Color    int   // style.css defines lineColors of them
+	Latest   int64 // bytes
+	Symbols  int64 // the part of Latest that stored files take; 0 if it is unknown
+	SymbolsY string
+	Points   []diskPoint
 }
 
 type diskPoint struct {
@@ -75,6 +77,11 @@ const lineColors = 6
 // Half returns the middle of the scale.
 func (c diskChart) Half() int64 { return c.Top / 2 }
 
+// heightOf returns the Y coordinate of a size.
+func (c diskChart) heightOf(bytes int64) string {
+	return fmt.Sprintf("%.1f%%", max(0, 100-100*float64(bytes)/float64(c.Top)))
+}
+
 func newDiskChart(h api.History, now time.Time) *diskChart {
 	days := historyDays(now)
 	c := &diskChart{First: days[0], Last: days[len(days)-1], Top: diskScale(h), Warning: excludedNodes(h)}
@@ -83,7 +90,7 @@ func newDiskChart(h api.History, now time.Time) *diskChart {
 		for _, d := range n.Disk {
 			usage[d.Day] = d.Used
 		}
-		line := diskLine{Node: n.Node, Color: i % lineColors}
+		line := diskLine{Node: n.Node, Color: i % lineColors, Symbols: n.Symbols, SymbolsY: c.heightOf(n.Symbols)}
 		var previous *diskPoint
 		for x, date := range days {
 			used, ok := usage[date]
@@ -93,7 +100,7 @@ func newDiskChart(h api.History, now time.Time) *diskChart {
 			}
 			point := diskPoint{
 				X:        fmt.Sprintf("%.1f%%", 100*float64(x)/float64(len(days)-1)),
-				Y:        fmt.Sprintf("%.1f%%", 100-100*float64(used)/float64(c.Top)),
+				Y:        c.heightOf(used),
 				Title:    n.Node + " on " + date + ": " + render.Size(used),
 				Previous: previous,
 			}

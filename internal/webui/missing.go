@@ -101,7 +101,7 @@ func missingRow(m api.MissingSymbol, l lookup) []Cell {
 	if first := relative(time.Since(m.First)); first != relative(time.Since(m.Last)) {
 		last.Note = "first " + first
 	}
-	why.Note = l.advice()
+	why.Note, why.Prose = l.advice(), true
 	return []Cell{module, number(m.Count), last, why, l.packageCell()}
 }
 

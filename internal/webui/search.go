@@ -35,6 +35,9 @@ func (u *UI) search(r request) (*Page, error) {
 	if words == "" || r.param("file") != "" {
 		return u.find(r)
 	}
+	if number, ok := strings.CutPrefix(words, "#"); ok && number != "" && strings.Trim(number, "0123456789") == "" {
+		return u.searchPullRequest(r, number)
+	}
 	m, err := loadManual()
 	if err != nil {
 		return nil, err
@@ -67,6 +70,19 @@ func (u *UI) search(r request) (*Page, error) {
 		}
 	}
 	return searchPage(r, v, packages, files), nil
+}
+
+// searchPullRequest lists the packages that were built for a pull request.
+func (u *UI) searchPullRequest(r request, number string) (*Page, error) {
+	packages, err := u.listPackages(r, api.PackagesQuery{Labels: map[string]string{catalog.LabelChange: number}, Limit: searchRows})
+	if err != nil {
+		return nil, err
+	}
+	v := searchView{Text: "#" + number}
+	if packages.Next != "" {
+		v.More = packagesWith(url.Values{"label": {catalog.LabelChange + "=" + number}})
+	}
+	return searchPage(r, v, packages, api.FileMatches{}), nil
 }
 
 // isFullFileName reports whether the search text is a file name including its extension, and so is not a topic in the manual.
@@ -103,7 +119,7 @@ func searchPage(r request, v searchView, packages api.PackagesPage, files api.Fi
 	for _, name := range files.Names {
 		v.Names = append(v.Names, Link{name, modulePath(name)})
 	}
-	if packages.Next != "" {
+	if packages.Next != "" && v.More == "" {
 		v.More = packagesWith(url.Values{"search": {v.Text}})
 	}
 	ids := &Table{ID: "files", Caption: "Files with a matching ID", Columns: []string{"File", "Ids", "Package", "State", "Pushed", "Also in"}}

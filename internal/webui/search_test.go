@@ -18,6 +18,7 @@ func TestSearch(t *testing.T) {
 		want     []string
 	}{
 		{evil, true, api.FileMatches{}, []string{"Search for", pagePath, "All packages that match"}},
+		{"#8", true, api.FileMatches{}, []string{"Search for #8", pagePath, "label=pr%3D8"}},
 		{"4f2a91c0", true, api.FileMatches{}, []string{"Search for", pagePath}}, // a commit looks like a build id
 		{"3249d99d", false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"Search for", "shop.pdb", id}},
 		{"pdb", false, api.FileMatches{Names: []string{"a.pdb", "b.pdb"}}, []string{"/ui/modules/a.pdb", "/ui/modules/b.pdb"}},

@@ -84,15 +84,7 @@ func state(s catalog.State) Cell {
 	if mark == "" {
 		mark = "quiet"
 	}
-	return Cell{Text: stateName(s), Data: string(s), Mark: mark}
-}
-
-// stateName returns the word that pages use for a state.
-func stateName(s catalog.State) string {
-	if s == catalog.StateTrashed {
-		return "deleted"
-	}
-	return string(s)
+	return Cell{Text: render.State(s), Data: string(s), Mark: mark}
 }
 
 // withLink returns the cell with a link.

@@ -136,7 +136,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		return api.Stacks{}, err
 	}
 	setCertain(&out)
-	if !out.Certain {
+	if doubtsApplication(&out) {
 		out.Notes = slices.Concat(out.Notes, j.adviseOnRules(access.ScopeOf(ctx)))
 	}
 	if i := crash.Info.Thread; i != nil {

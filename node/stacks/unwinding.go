@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/crash/signature"
 	"symkeep/internal/crash/unwind"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
@@ -45,6 +46,35 @@ func (m *module) noteRule(ctx context.Context, offset uint64) (err error) {
 	}
 	m.lacksRules = rule == nil
 	return err
+}
+
+// doubtsApplication reports whether frames of the application were guessed, or may be missing. Guesses that concern only other code,
+// such as the startup code below main, need no more than their marks.
+func doubtsApplication(out *api.Stacks) bool {
+	var classifier signature.Classifier
+	for i, s := range out.Threads {
+		if s.Certain {
+			continue
+		}
+		foldable, hasApplication := classifier.Foldable(s.Frames)
+		if !hasApplication {
+			if crashed := out.Info.Thread; crashed == nil || *crashed == i {
+				return true
+			}
+			continue
+		}
+		reachesMain := false
+		for n, f := range s.Frames {
+			if f.Guess != "" && slices.Contains(foldable[n], false) {
+				return true
+			}
+			reachesMain = reachesMain || f.Function == "main"
+		}
+		if s.Truncated && !reachesMain {
+			return true
+		}
+	}
+	return false
 }
 
 // adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them.

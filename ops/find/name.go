@@ -28,13 +28,13 @@ func (f *search) buildsOf(ctx context.Context, name string) (page api.ModulePage
 
 func (f *search) writeBuilds(name string, page api.ModulePage) error {
 	w, now := f.env.Stdout, time.Now()
-	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "ARCH", "OPENED", "ID"}}
+	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "ARCH", "PUSHED", "ID"}}
 	for _, b := range page.Builds {
 		var ids []string
 		for _, id := range b.File.IDs {
 			ids = append(ids, cmp.Or(id.BuildID, id.DebugID, id.CodeID))
 		}
-		rows = append(rows, []string{render.PackageID(w, b.Package), string(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
+		rows = append(rows, []string{render.PackageID(w, b.Package), render.State(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
 		for _, p := range b.Also {
 			rows = append(rows, []string{render.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, "-", "the same file"})
 		}

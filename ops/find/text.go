@@ -189,7 +189,7 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 		addLine(s, "  not served: no good package contains it")
 	}
 	for _, m := range a.Near {
-		addLine(s, "  near: %s, %s, in package %s, %s %s (%s)", m.Key, m.Relation, m.Package, m.Product, m.Version, m.State)
+		addLine(s, "  near: %s, %s, in package %s, %s %s (%s)", m.Key, m.Relation, m.Package, m.Product, m.Version, render.State(m.State))
 	}
 	if a.Next != "" {
 		addLine(s, "  next: %s", a.Next)
@@ -227,7 +227,7 @@ func newest(found []api.FoundFile) (shown []api.FoundFile) {
 }
 
 func writeFile(w io.Writer, s *strings.Builder, a api.FindResponse, f api.FoundFile) {
-	state := "not served, " + string(f.Candidate.State)
+	state := "not served, " + render.State(f.Candidate.State)
 	switch {
 	case f.Unreachable:
 		state = "unreachable"

@@ -22,7 +22,8 @@ func (o *options) layout() layout {
 
 // writeCrash writes a crash for people. Unless the layout is short, each call has one line, so that grep works.
 func writeCrash(w io.Writer, c render.Crash, l layout) error {
-	out := bufio.NewWriter(w)
+	buffer := bufio.NewWriter(w)
+	out := render.Like(w, buffer, 0)
 	if c.Reason != "" {
 		writeLine(out, "crash: "+c.Reason)
 	}
@@ -50,7 +51,7 @@ func writeCrash(w io.Writer, c render.Crash, l layout) error {
 		}
 		writeLine(out, "note: "+note)
 	}
-	if err := out.Flush(); err != nil {
+	if err := buffer.Flush(); err != nil {
 		return err
 	}
 	return writeGaps(w, c.Gaps)
@@ -62,7 +63,7 @@ func hasSummary(t render.Thread) bool {
 
 // writeLine writes one line. Names in dumps may contain line ends and commands for terminals.
 func writeLine(w io.Writer, text string) {
-	io.WriteString(w, render.CleanLine(text)+"\n")
+	_ = render.Linef(w, "%s", render.CleanLine(text))
 }
 
 func writeThread(w io.Writer, t render.Thread, l layout) {
@@ -125,7 +126,8 @@ func writeSource(w io.Writer, c render.Call) {
 		if number == c.Line {
 			mark = ">"
 		}
-		writeLine(w, strings.TrimRight(fmt.Sprintf("       %s %4d  %s", mark, number, strings.ReplaceAll(text, "\t", "    ")), " "))
+		line := fmt.Sprintf("       %s %4d  %s", mark, number, strings.ReplaceAll(text, "\t", "    "))
+		fmt.Fprintln(w, render.CleanLine(strings.TrimRight(line, " "))) // source code is never wrapped
 	}
 }
 

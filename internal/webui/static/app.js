@@ -74,6 +74,14 @@ search?.addEventListener("input", async () => {
   }));
 });
 
+// The / key moves the focus to the search field.
+document.addEventListener("keydown", (event) => {
+  const isTyping = event.target.closest("input, textarea, select");
+  if (event.key !== "/" || isTyping || event.ctrlKey || event.metaKey || event.altKey || !search) return;
+  event.preventDefault();
+  search.focus();
+});
+
 // Highlight the drop zone while files are dragged over the page.
 for (const type of ["dragover", "dragleave", "drop"]) {
   addEventListener(type, (event) => {

@@ -14,13 +14,17 @@ function showPanel(selected) {
   }
 }
 
+// Without a fragment, the page opens on the visitor's operating system.
+const system = /Macintosh/.test(navigator.userAgent) ? "macOS" : /Linux/.test(navigator.userAgent) ? "Linux" : "Windows";
+const firstTab = tabs.find((tab) => tab.textContent.includes(system)) ?? tabs[0];
+
 function followFragment() {
-  const panel = panelOf(location.hash || tabs[0].hash);
+  const panel = panelOf(location.hash || firstTab.hash);
   if (!panel) return;
   showPanel(panel);
   document.getElementById(location.hash.slice(1))?.scrollIntoView();
 }
 
-showPanel(panelOf(tabs[0].hash));
+showPanel(panelOf(firstTab.hash));
 followFragment();
 addEventListener("hashchange", followFragment);

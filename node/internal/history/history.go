@@ -28,6 +28,7 @@ type Config struct {
 	DataDir   string
 	Totals    func() (downloads, misses int) // since the node started
 	DiskUsage func(now time.Time) []api.DayDiskUsage
+	Stored    func() (blobs, bytes int64, err error)
 	Members   *members.Directory
 	Peers     *peerapi.Client
 	Logger    *slog.Logger
@@ -79,7 +80,11 @@ func (s *Service) save() error {
 // Local brings this node's download and miss counts up to date, and returns them with its disk usage over time.
 func (s *Service) Local() api.NodeHistory {
 	now := time.Now()
-	return api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}
+	h := api.NodeHistory{Node: s.cfg.Node, Downloads: s.counts.update(now), Disk: s.cfg.DiskUsage(now)}
+	if _, bytes, err := s.cfg.Stored(); err == nil { // the node's status reports the error
+		h.Symbols = bytes
+	}
+	return h
 }
 
 // Collect returns the history of all nodes, and lists the nodes that could not provide theirs.

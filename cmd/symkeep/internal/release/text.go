@@ -65,7 +65,7 @@ func writePlatforms(w io.Writer, r api.Release) error {
 	if len(r.Platforms) == 0 {
 		return nil
 	}
-	rows := [][]string{{"PLATFORM", "PROGRAMS", "BEFORE", "LINES", "SOURCES", "STATE"}}
+	rows := [][]string{{"PLATFORM", "BINARIES", "BEFORE", "LINES", "SOURCES", "STATE"}}
 	for _, p := range r.Platforms {
 		before := "-"
 		if len(r.Compared) > 0 {

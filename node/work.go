@@ -69,7 +69,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 				n.repl.Notify(e.Digest)
 			case raftfsm.MembersChanged, raftfsm.SettingsChanged, raftfsm.LayoutChanged:
 				members = n.disconnectRemoved(members)
-				// Most of these move nothing, and a look at everything is dear.
+				// A rescan is expensive, and only a new layout moves replicas.
 				if v := n.fsm.Layout().Version; v == 0 || v != layout {
 					layout = v
 					n.repl.Rescan()

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/textfile"
 )
 
 // A Login is what `symkeep login` stores. The zero value means that the user is not logged in.
@@ -27,7 +27,7 @@ type Login struct {
 
 // ReadLogin reads the file of a login. If path is empty or the file does not exist, it returns the zero value.
 func ReadLogin(path string) (Login, error) {
-	b, err := symfile.ReadSmallText(path)
+	b, err := textfile.ReadSmall(path)
 	switch {
 	case path == "" || errors.Is(err, fs.ErrNotExist):
 		return Login{}, nil

@@ -15,7 +15,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // Servers are the flags by which a command finds a cluster and is let in.
@@ -153,7 +153,7 @@ func (s *Servers) credentials() (token, authority string, err error) {
 	if s.ca == "" {
 		return token, "", nil
 	}
-	pem, err := symfile.ReadCertificates(s.ca)
+	pem, err := textfile.ReadCertificates(s.ca)
 	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(pem) {
 		err = fmt.Errorf("%s: no certificate found, expected PEM (-----BEGIN CERTIFICATE-----) or DER format", s.ca)
 	}
@@ -263,7 +263,7 @@ func (t *TokenFlag) read() (string, error) {
 	if t.file == "" {
 		return t.secret, nil
 	}
-	b, err := symfile.ReadSmallText(t.file)
+	b, err := textfile.ReadSmall(t.file)
 	if err != nil {
 		return "", fmt.Errorf("token-file: %w", err)
 	}

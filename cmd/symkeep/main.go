@@ -1,6 +1,6 @@
 // Command symkeep is the whole program: the server, the build-side agent and the
-// operator's tool. This package is the command tree, the flags and where their
-// values come from, and the exit status; it holds no logic.
+// operator's tool. This package has the command tree, the configuration, and the commands
+// node, push and check. Package ops has most other commands.
 package main
 
 import (

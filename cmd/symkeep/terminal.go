@@ -9,9 +9,9 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/term"
+	"symkeep/internal/sys/textfile"
 
-	"symkeep/internal/symfile"
+	"golang.org/x/term"
 )
 
 // hasColour reports whether w is a terminal that shows colours and whose user wants them, see
@@ -41,7 +41,7 @@ func secretReader(stderr io.Writer) func(context.Context, string) (string, error
 	return func(ctx context.Context, prompt string) (string, error) {
 		fd := int(os.Stdin.Fd())
 		read := func() ([]byte, error) {
-			return bufio.NewReader(symfile.NewTextReader(io.LimitReader(os.Stdin, maxSecret))).ReadBytes('\n')
+			return bufio.NewReader(textfile.NewReader(io.LimitReader(os.Stdin, maxSecret))).ReadBytes('\n')
 		}
 		if state, err := term.GetState(fd); err == nil {
 			defer func() { _ = term.Restore(fd, state) }() // after an interrupt, the echo would stay off

@@ -9,8 +9,8 @@ import (
 
 	"github.com/wneessen/go-mail/smtp"
 
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 )
 
 // credentials log in at the relay. They are safe for concurrent use.
@@ -34,7 +34,7 @@ func (r *Relay) parseCredentials(lines []string) (credentials, error) {
 		}
 		return serviceAccount(r.user, text)
 	}
-	secret, err := symfile.Secret(lines)
+	secret, err := textfile.Secret(lines)
 	switch {
 	case err != nil:
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // ErrBadURL is wrapped by every error about the text of a relay's URL, and where
@@ -166,7 +166,7 @@ func (r *Relay) Load(passwordFile string) error {
 		return fmt.Errorf("%w %s: the password file %q requires a user: use smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
 	}
 	if passwordFile != "" {
-		lines, err := symfile.ReadLines(passwordFile)
+		lines, err := textfile.ReadLines(passwordFile)
 		if err != nil {
 			return fmt.Errorf("mail relay %s: --smtp-password-file: %w", r.address(), err)
 		}
@@ -177,7 +177,7 @@ func (r *Relay) Load(passwordFile string) error {
 	if r.caFile == "" {
 		return nil
 	}
-	pem, err := symfile.ReadCertificates(r.caFile)
+	pem, err := textfile.ReadCertificates(r.caFile)
 	if err != nil {
 		return fmt.Errorf("mail relay %s: CA certificates: %w", r, err)
 	}

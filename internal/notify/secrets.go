@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // A SecretFile is the path of a file with the secrets that rules refer to, one per line: NAME SECRET. Empty
@@ -21,7 +21,7 @@ func (f SecretFile) Secret(name string) (string, error) {
 	if f == "" {
 		return "", fmt.Errorf("secret %q: %w: start the node with --notify-secrets FILE, and add the line %q to FILE", name, ErrNoSecret, name+" SECRET")
 	}
-	lines, err := symfile.ReadLines(string(f))
+	lines, err := textfile.ReadLines(string(f))
 	if err != nil {
 		return "", fmt.Errorf("secret %q: %w: %w", name, ErrNoSecret, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 )
 
 // Other trades use the extensions of symbol files too: chemists save molecules as .pdb, and CUPS describes printers in
@@ -32,7 +33,7 @@ func namesake(in *input, name string, f symfile.Format) symfile.Format {
 	if otherBinary(head[:n], name) || ext == ".sym" && unrealSymbols(in, head[:n]) {
 		return symfile.Namesake
 	}
-	text, _ := io.ReadAll(symfile.NewTextReader(io.NewSectionReader(in, 0, maxNamesakeText)))
+	text, _ := io.ReadAll(textfile.NewReader(io.NewSectionReader(in, 0, maxNamesakeText)))
 	switch {
 	case !symfile.IsText(text):
 		return f

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/textfile"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
 )
@@ -45,7 +46,7 @@ func checkIdentity(file *os.File, size int64, k symid.Key) error {
 }
 
 func isWebPage(r io.ReaderAt) bool {
-	head, _ := io.ReadAll(symfile.NewTextReader(io.NewSectionReader(r, 0, symfile.SniffLen)))
+	head, _ := io.ReadAll(textfile.NewReader(io.NewSectionReader(r, 0, symfile.SniffLen)))
 	head = bytes.ToLower(bytes.TrimSpace(head))
 	return bytes.HasPrefix(head, []byte("<!doctype html")) || bytes.HasPrefix(head, []byte("<html"))
 }

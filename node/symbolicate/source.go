@@ -10,9 +10,9 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/cab"
-	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
+	"symkeep/internal/sys/textfile"
 )
 
 // maxSource is the size of the largest source file that Source returns, in bytes.
@@ -48,7 +48,7 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 		if size > maxSource {
 			return nil, fmt.Errorf("source file %.200q is too large: %d bytes, the limit is %d: %w", path, size, maxSource, catalog.ErrNotFound)
 		}
-		text, err = io.ReadAll(symfile.NewTextReader(io.NewSectionReader(r, 0, size)))
+		text, err = io.ReadAll(textfile.NewReader(io.NewSectionReader(r, 0, size)))
 	}
 	if err != nil {
 		storage.Suspect(f.Digest, err)

@@ -13,9 +13,9 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/files/container"
-	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
+	"symkeep/internal/sys/textfile"
 	"symkeep/ops"
 )
 
@@ -57,7 +57,7 @@ func eachLine(file string, f func(string) error) error {
 		return &ops.ExitError{Code: ops.ExitUsage, Err: err}
 	}
 	defer in.Close()
-	lines := symfile.NewLineScanner(in)
+	lines := textfile.NewLineScanner(in)
 	no := 1
 	for ; lines.Scan(); no++ {
 		if line := strings.TrimSpace(lines.Text()); strings.Trim(line, `"`) != "" {

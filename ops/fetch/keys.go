@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 	"symkeep/internal/validate"
 )
 
@@ -118,7 +119,7 @@ var listedID = lazyre.New(`^([0-9a-fA-F]{16,128})?\s*([/\[].*)?$`)
 
 // listedIDs parses the output of `perf buildid-list`, or a list with one ID per line. It returns nil for any other text.
 func listedIDs(r io.Reader) (queries []api.FindQuery) {
-	lines := symfile.NewLineScanner(r)
+	lines := textfile.NewLineScanner(r)
 	for lines.Scan() {
 		switch m := listedID().FindStringSubmatch(strings.TrimSpace(lines.Text())); {
 		case m == nil, len(queries) == catalog.MaxFiles:

@@ -12,7 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 	"symkeep/ops"
 )
 
@@ -112,7 +112,7 @@ func (a *addFlags) complete(args []string) (err error) {
 
 // readAuthority returns only the certificates in a file, because it may also contain a private key.
 func readAuthority(path string) (string, error) {
-	text, err := symfile.ReadCertificates(path)
+	text, err := textfile.ReadCertificates(path)
 	if err != nil {
 		return "", err
 	}

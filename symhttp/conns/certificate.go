@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // certificateEvery is how often the files are read to see if they have changed. File notifications are not enough: Kubernetes
@@ -129,7 +129,7 @@ func (f *CertificateFiles) contents() (read [2][]byte, err error) {
 		return f.pfxContents()
 	}
 	for i, path := range []string{f.cert, f.key} {
-		if read[i], err = symfile.ReadSmallText(path); err != nil {
+		if read[i], err = textfile.ReadSmall(path); err != nil {
 			return read, fmt.Errorf("%s: %w", []string{"tls-cert", "tls-key"}[i], err)
 		}
 	}

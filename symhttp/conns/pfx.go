@@ -13,8 +13,8 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/textfile"
 )
 
 // maxPFX is the size limit for a PFX file, in bytes.
@@ -39,11 +39,11 @@ func (f *CertificateFiles) pfxContents() (read [2][]byte, err error) {
 	if f.password == "" {
 		return read, nil
 	}
-	lines, err := symfile.ReadLines(f.password)
+	lines, err := textfile.ReadLines(f.password)
 	if err != nil {
 		return read, fmt.Errorf("tls-password-file: %w", err)
 	}
-	password, err := symfile.Secret(lines)
+	password, err := textfile.Secret(lines)
 	if err != nil {
 		return read, fmt.Errorf("tls-password-file %s: %w", f.password, err)
 	}

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // A Key is the secret that the nodes of a cluster share. Format and log it with String, which does not reveal it.
@@ -116,7 +116,7 @@ const maxRing = 4 << 10
 // ReadRing reads the text of a ring: one line per key, the older one first. Line ends, blanks, empty lines, letter
 // case, a byte order mark and UTF-16 do not matter. Errors wrap ErrBadKey and never quote the text.
 func ReadRing(r io.Reader) (Ring, error) {
-	b, err := io.ReadAll(io.LimitReader(symfile.NewTextReader(r), maxRing+1))
+	b, err := io.ReadAll(io.LimitReader(textfile.NewReader(r), maxRing+1))
 	if err != nil {
 		return Ring{}, err
 	}

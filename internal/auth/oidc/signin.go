@@ -14,7 +14,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // A SignIn lets people log in to the web interface at an OpenID Connect provider. It uses the authorization code flow with
@@ -64,7 +64,7 @@ func NewSignIn(cfg SignInConfig) (*SignIn, error) {
 		s.client.Scopes = slices.Insert(s.client.Scopes, 0, oidc.ScopeOpenID)
 	}
 	if cfg.SecretFile != "" {
-		secret, err := symfile.ReadSmallText(cfg.SecretFile)
+		secret, err := textfile.ReadSmall(cfg.SecretFile)
 		if err != nil {
 			return nil, fmt.Errorf("login at %s: %w", issuer, err)
 		}

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 )
 
 var (
@@ -93,7 +93,7 @@ func rtfText(token []byte) []byte {
 
 // AsUTF8 decodes UTF-16, and removes a byte order mark.
 func AsUTF8(data []byte) []byte {
-	data, _ = io.ReadAll(symfile.NewTextReader(bytes.NewReader(data))) // reading from memory cannot fail
+	data, _ = io.ReadAll(textfile.NewReader(bytes.NewReader(data))) // reading from memory cannot fail
 	return data
 }
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/files/container"
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 // A Transaction is one call of `symstore add` that was not deleted since.
@@ -207,7 +207,7 @@ type lines struct {
 }
 
 func newLines(f *os.File) lines {
-	in := bufio.NewScanner(symfile.NewTextReader(f))
+	in := bufio.NewScanner(textfile.NewReader(f))
 	in.Buffer(nil, maxLine)
 	return lines{in, f.Name()}
 }

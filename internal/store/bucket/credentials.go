@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode"
 
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 )
 
 const maxCredentials = 64 << 10
@@ -110,7 +110,7 @@ func readText(path string, limit int) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(symfile.NewTextReader(f), int64(limit)+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(f), int64(limit)+1))
 	if len(text) > limit {
 		return nil, fmt.Errorf("%s: larger than %d KiB, expected a small text file", path, limit>>10)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/debuginfo"
+	"symkeep/internal/sys/textfile"
 )
 
 // OtherFunctions is the second name of code that has the flag m. The flag says that the linker has folded several functions, but the
@@ -28,7 +29,7 @@ func Functions(r *io.SectionReader, sink debuginfo.Sink) (damaged int, err error
 }
 
 func eachLine(r *io.SectionReader, visit func(line []byte) error) error {
-	lines := scanner{in: bufio.NewReaderSize(symfile.NewTextReader(bufio.NewReaderSize(io.NewSectionReader(r, 0, r.Size()), bufferBytes)), bufferBytes)}
+	lines := scanner{in: bufio.NewReaderSize(textfile.NewReader(bufio.NewReaderSize(io.NewSectionReader(r, 0, r.Size()), bufferBytes)), bufferBytes)}
 	for {
 		line, err := lines.readLine()
 		if errors.Is(err, io.EOF) {

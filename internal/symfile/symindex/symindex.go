@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/textfile"
 )
 
 // ErrMalformed is the Kind of every FormatError of this package.
@@ -41,7 +42,7 @@ func Read(r io.ReaderAt, size int64) ([]Entry, error) {
 	if size > MaxBytes {
 		return nil, malformed(0, "size of the index", fmt.Sprintf("%d bytes", size), fmt.Sprintf("at most %d", MaxBytes))
 	}
-	dec := json.NewDecoder(symfile.NewTextReader(io.NewSectionReader(r, 0, size)))
+	dec := json.NewDecoder(textfile.NewReader(io.NewSectionReader(r, 0, size)))
 	if err := delimiter(dec, '['); err != nil {
 		return nil, err
 	}

@@ -2,28 +2,30 @@
 package lazyre
 
 import (
-	"os"
 	"regexp"
-	"strings"
 	"sync"
-	"testing"
 )
 
 // A Regexp returns its compiled expression. Several goroutines may call it at once.
 type Regexp func() *regexp.Regexp
 
-// New replaces regexp.MustCompile for a package variable. In tests it compiles at once, so an invalid expression panics even if no test
-// uses it.
+// compilers has a function for each Regexp and List of the program. It changes only while packages are initialized.
+var compilers []func()
+
+// New replaces regexp.MustCompile for a package variable.
 func New(expression string) Regexp {
-	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
-	if runsTests() {
-		compiled()
-	}
+	compiled := lazy(expression)
+	compilers = append(compilers, func() { compiled() })
 	return compiled
 }
 
-// runsTests reports whether go test started this process. Test binaries also act as the child processes of nodes, hundreds of times
-// per run, and compiling every expression would dominate the cost of each one.
-func runsTests() bool {
-	return testing.Testing() && (len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-"))
+func lazy(expression string) Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+}
+
+// CompileAll panics if an expression is invalid. A test calls it, so that it need not use each one.
+func CompileAll() {
+	for _, compile := range compilers {
+		compile()
+	}
 }

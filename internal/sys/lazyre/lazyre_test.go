@@ -16,8 +16,9 @@ func TestCompilesOnce(t *testing.T) {
 func TestInvalidExpressionPanicsWithoutUse(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("New accepted an open parenthesis")
+			t.Error("CompileAll accepted an open parenthesis")
 		}
 	}()
 	New(`(`)
+	CompileAll()
 }

@@ -16,17 +16,20 @@ type pattern struct {
 	compiled Regexp
 }
 
-// NewList returns the list of the whitespace-separated patterns. end is an expression that must match after the pattern, such as $.
+// NewList returns the list of the whitespace-separated patterns, for a package variable. end is an expression that must match after
+// the pattern, such as $.
 func NewList(patterns, end string) List {
 	list := List{sync.OnceValue(func() (all []pattern) {
 		for text := range strings.FieldsSeq(patterns) {
-			all = append(all, pattern{literalsOf(text), New(`^(?:` + text + `)(?:` + end + `)`)})
+			all = append(all, pattern{literalsOf(text), lazy(`^(?:` + text + `)(?:` + end + `)`)})
 		}
 		return all
 	})}
-	if runsTests() {
-		list.patterns()
-	}
+	compilers = append(compilers, func() {
+		for _, p := range list.patterns() {
+			p.compiled()
+		}
+	})
 	return list
 }
 

@@ -17,8 +17,8 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
-	"symkeep/internal/symfile"
 	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/textfile"
 )
 
 const (
@@ -129,7 +129,7 @@ func toUTF8(raw []byte) []byte {
 	case "\x00\x00\xfe\xff", "\x00\x00\x00<":
 		enc = utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
 	default:
-		raw, _ = io.ReadAll(symfile.NewTextReader(bytes.NewReader(raw))) // memory has no errors
+		raw, _ = io.ReadAll(textfile.NewReader(bytes.NewReader(raw))) // memory has no errors
 		if utf8.Valid(raw) {
 			return raw
 		}

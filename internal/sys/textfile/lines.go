@@ -1,4 +1,4 @@
-package symfile
+package textfile
 
 import (
 	"bufio"
@@ -6,10 +6,10 @@ import (
 	"io"
 )
 
-// NewLineScanner returns a scanner for a list that a person has saved, in any encoding that NewTextReader accepts. Lines may end with
+// NewLineScanner returns a scanner for a list that a person has saved, in any encoding that NewReader accepts. Lines may end with
 // LF, CR LF or CR.
 func NewLineScanner(r io.Reader) *bufio.Scanner {
-	lines := bufio.NewScanner(NewTextReader(r))
+	lines := bufio.NewScanner(NewReader(r))
 	lines.Split(scanLine)
 	return lines
 }

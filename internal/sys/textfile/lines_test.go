@@ -1,4 +1,4 @@
-package symfile
+package textfile
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package symfile_test
+package textfile_test
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"symkeep/internal/symfile"
+	"symkeep/internal/sys/textfile"
 )
 
 func TestReadCertificates(t *testing.T) {
@@ -25,7 +25,7 @@ func TestReadCertificates(t *testing.T) {
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := symfile.ReadCertificates(file); err != nil || !bytes.Equal(got, want) {
+		if got, err := textfile.ReadCertificates(file); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("ReadCertificates(%s) = %q, %v, want %q", form, got, err, want)
 		}
 	}

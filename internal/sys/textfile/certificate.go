@@ -1,4 +1,4 @@
-package symfile
+package textfile
 
 import (
 	"bytes"
@@ -10,13 +10,13 @@ import (
 // ReadCertificates returns the content of a small file of certificates as PEM. The file may also have the binary form DER,
 // which Windows exports by default.
 func ReadCertificates(path string) ([]byte, error) {
-	raw, err := readSmall(path)
+	raw, err := readRaw(path)
 	if err != nil {
 		return nil, err
 	}
 	certs, err := x509.ParseCertificates(raw)
 	if err != nil {
-		return io.ReadAll(NewTextReader(bytes.NewReader(raw)))
+		return io.ReadAll(NewReader(bytes.NewReader(raw)))
 	}
 	var text []byte
 	for _, c := range certs {

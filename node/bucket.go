@@ -28,10 +28,7 @@ func (n *Node) newBucketLink() *repo.Link {
 
 func (n *Node) hasCachedAnswer(b catalog.Blob) bool {
 	return slices.ContainsFunc([]blobstore.Form{blobstore.FormGzip, blobstore.FormPacked}, func(form blobstore.Form) bool {
-		f, ok := n.cache.Get(b.Packed.SHA256, form)
-		if ok {
-			f.Close()
-		}
+		_, ok := n.cache.Complete(blobstore.CacheKey{Digest: b.Packed.SHA256, Form: form})
 		return ok
 	})
 }

@@ -37,7 +37,7 @@ func (n *testNode) fillCaches(f content) {
 		n.download(f, encoding)
 	}
 	n.symbolicates(f, inMain)
-	eventually(n.t, time.Minute, func() bool { return n.cache.Pouring() == 0 }, func() string { return "the cache is not filled" })
+	eventually(n.t, time.Minute, func() bool { return n.cache.InUse() == 0 }, func() string { return "the cache is not filled" })
 	damaged := filepath.Join(n.cfg.DataDir, "quarantine", fmt.Sprintf("%s.%d", f.digest(), time.Now().UnixNano()))
 	if err := os.WriteFile(damaged, f.bytes, 0o600); err != nil {
 		n.t.Fatal(err)

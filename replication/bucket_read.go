@@ -9,7 +9,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket/repo"
-	"symkeep/internal/store/cab"
 )
 
 // theBucket stands for the bucket in a list of sources.
@@ -97,14 +96,6 @@ func (r *Replicator) transferObject(ctx context.Context, st *blobstore.Staging, 
 	return got, err
 }
 
-// readFrom fills buf with one block from a member or from the bucket.
-func (b *remoteBlob) readFrom(src catalog.NodeID, buf []byte, off int64) error {
-	if src != theBucket {
-		return b.r.readFrom(b.ctx, src, b.row, buf, off)
-	}
-	return b.object().ReadBlock(b.ctx, off/readBlock, buf)
-}
-
 // identifyObject is identify for the bucket. It remembers the header of a large cabinet. An answer from the disk cache needs no more
 // than that, so a cold file that is in use causes no requests.
 func (b *remoteBlob) identifyObject(ctx context.Context) error {
@@ -119,13 +110,9 @@ func (b *remoteBlob) identifyObject(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%d other requests are already waiting for the bucket", maxOpening)
 	}
-	header, err := b.identify(ctx, r.cfg.Stall)
-	if err != nil || b.Size() <= readBlock || b.row.Packed.Container != catalog.ContainerCab {
-		return err
-	}
-	head := make([]byte, header+cab.MaxName+1) // cab.Open expects the longest name
-	if _, err = b.ReadAt(head, 0); err == nil {
-		r.memory.add(b.row, head)
+	err := b.identify(ctx, r.cfg.Stall)
+	if err == nil && b.Size() > maxRemembered && b.row.Packed.Container == catalog.ContainerCab {
+		r.memory.add(b.row, b.head)
 	}
 	return err
 }

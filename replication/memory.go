@@ -3,7 +3,6 @@ package replication
 import (
 	"bytes"
 	"context"
-	"os"
 	"slices"
 	"sync"
 
@@ -86,12 +85,3 @@ func (m *memory) erase(retired func(catalog.Digest) bool) {
 		}
 	}
 }
-
-// keptBlob is one that is in memory.
-type keptBlob struct{ *bytes.Reader }
-
-// Close implements Blob.
-func (keptBlob) Close() error { return nil }
-
-// File implements Blob.
-func (keptBlob) File() *os.File { return nil }

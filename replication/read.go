@@ -1,27 +1,21 @@
 package replication
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/bucket/download"
-	"symkeep/internal/store/cab"
-	"symkeep/internal/sys/lru"
-	"symkeep/internal/sys/watchdog"
 )
 
 const (
-	readBlock  = download.BlockSize // bytes asked of a peer at a time
-	readBlocks = 8                  // kept per open blob
+	// maxRemembered is the packed size up to which a blob of other members is fetched at once, and kept in memory.
+	maxRemembered = 1 << 20
 
 	// identifyFor is the patience with one member's first bytes, so that a debugger
 	// who waits some seconds sees the next member tried.
@@ -69,8 +63,8 @@ func (r *Replicator) Open(ctx context.Context, d catalog.Digest) (Blob, error) {
 		}
 		r.Notify(d)
 	}
-	if data := r.memory.get(row); int64(len(data)) == row.Packed.Size {
-		return keptBlob{bytes.NewReader(data)}, nil
+	if r.remembered(row) != nil {
+		return r.newRemote(ctx, row, r.readSources(row)), nil
 	}
 	b, err := r.openRemote(ctx, row)
 	if err == nil || len(row.Holders) > 0 {
@@ -125,35 +119,26 @@ func (b *localBlob) Size() int64 { return b.size }
 // File implements Blob.
 func (b *localBlob) File() *os.File { return b.f }
 
-// remoteBlob reads a copy of other members, block by block.
-type remoteBlob struct {
-	r      *Replicator
-	row    catalog.Blob
-	ctx    context.Context // of the open blob; ends with Close
-	cancel context.CancelFunc
-	object func() *download.Object // joins it at the first call
-	head   []byte                  // the first bytes, if they are known without a request
-
-	mu      sync.Mutex
-	sources []catalog.NodeID // the one that answered last comes first
-	blocks  lru.Map[int64, *block]
+// remembered returns all packed bytes of a small blob if they are in memory, else nil.
+func (r *Replicator) remembered(row catalog.Blob) []byte {
+	if data := r.memory.get(row); int64(len(data)) == row.Packed.Size {
+		return data
+	}
+	return nil
 }
 
-// block is a part of the packed bytes; data and err are set before done is closed.
-type block struct {
-	no   int64
-	done chan struct{}
-	data []byte
-	err  error
+// readSources returns the other places from which a blob can be read, the most promising one first.
+func (r *Replicator) readSources(row catalog.Blob) []catalog.NodeID {
+	sources := r.byReach(r.byResponse(row.Holders))
+	if row.Gen > 0 && r.cfg.Bucket.State().URL != "" { // whatever the row says: the blob may become cold while it is open
+		sources = append(sources, theBucket)
+	}
+	return r.byTrust(row.Digest, sources)
 }
 
 // openRemote finds a member whose copy opens and is the established form.
 func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, error) {
-	sources := r.byReach(row.Holders)
-	if row.Gen > 0 && r.cfg.Bucket.State().URL != "" { // whatever the row says: the blob may become cold while it is open
-		sources = append(sources, theBucket)
-	}
-	sources = r.byTrust(row.Digest, sources)
+	sources := r.readSources(row)
 	var tried []error
 	for _, src := range sources {
 		if src != theBucket && r.silentLately(src) {
@@ -165,10 +150,11 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 		if src == theBucket {
 			err = b.identifyObject(ctx)
 		} else {
-			_, err = b.identify(ctx, identifyFor)
+			err = b.identify(ctx, identifyFor)
 		}
-		if err == nil && row.Packed.Size <= readBlock {
-			err = b.remember(ctx)
+		if err == nil && row.Packed.Size <= maxRemembered {
+			err = r.memory.put(ctx, row, b.head)
+			b.head = nil // so that open blobs don't add to the limit of r.memory
 		}
 		bad := isDamage(err) || errors.Is(err, errOtherCopy)
 		if bad {
@@ -186,7 +172,9 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 		if ctx.Err() != nil {
 			break
 		}
-		r.noteSilent(src)
+		if !bad {
+			r.noteSilent(src)
+		}
 	}
 	return nil, fmt.Errorf("blob %s: could not be read from any replica: %v: %w", row.Digest, errors.Join(tried...), catalog.ErrUnavailable)
 }
@@ -207,12 +195,27 @@ func (r *Replicator) silentLately(node catalog.NodeID) bool {
 
 // noteSilent notes that a member gave nothing.
 func (r *Replicator) noteSilent(node catalog.NodeID) {
-	if r.cfg.Alive(node) {
-		return
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.silent[node] = time.Now()
+}
+
+// askedLastFor is how long a member that gave nothing is asked after the others. Gossip notices a hung member within this time.
+const askedLastFor = 30 * time.Second
+
+// byResponse puts the members that gave nothing lately behind the others.
+func (r *Replicator) byResponse(nodes []catalog.NodeID) []catalog.NodeID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var responsive, silent []catalog.NodeID
+	for _, n := range nodes {
+		if time.Since(r.silent[n]) < askedLastFor {
+			silent = append(silent, n)
+		} else {
+			responsive = append(responsive, n)
+		}
+	}
+	return append(responsive, silent...)
 }
 
 // A doubt is about a copy of another member, which gave damaged bytes.
@@ -228,7 +231,7 @@ func (r *Replicator) byTrust(d catalog.Digest, nodes []catalog.NodeID) []catalog
 	defer r.mu.Unlock()
 	var good, bad []catalog.NodeID
 	for _, n := range nodes {
-		if at, ok := r.doubts[doubt{d, n}]; ok && r.cfg.Now().Sub(at) < doubtFor {
+		if r.doubted(d, n) {
 			bad = append(bad, n)
 		} else {
 			good = append(good, n)
@@ -238,13 +241,10 @@ func (r *Replicator) byTrust(d catalog.Digest, nodes []catalog.NodeID) []catalog
 	return append(good, bad...)
 }
 
-// Distrust says that what was read last did not decode: Open asks other members first from
-// then on.
-func (b *remoteBlob) Distrust() {
-	b.mu.Lock()
-	from := b.sources[0]
-	b.mu.Unlock()
-	b.r.distrust(b.row.Digest, from)
+// doubted reports whether the copy of a member was found damaged lately. The caller holds r.mu.
+func (r *Replicator) doubted(d catalog.Digest, node catalog.NodeID) bool {
+	at, ok := r.doubts[doubt{d, node}]
+	return ok && r.cfg.Now().Sub(at) < doubtFor
 }
 
 // distrust records a doubt. If it is about the bucket, the object gets verified.
@@ -269,148 +269,4 @@ func without(nodes []catalog.NodeID, id catalog.NodeID) []catalog.NodeID {
 		}
 	}
 	return out
-}
-
-func (r *Replicator) newRemote(ctx context.Context, row catalog.Blob, sources []catalog.NodeID) *remoteBlob {
-	b := &remoteBlob{r: r, row: row, sources: sources}
-	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	b.object = sync.OnceValue(func() *download.Object { return r.shared.Join(b.ctx, r.objectSource(row)) })
-	return b
-}
-
-// identify reads what the copy says of itself, and returns the length of its header. ctx ends it.
-func (b *remoteBlob) identify(ctx context.Context, limit time.Duration) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	stop := context.AfterFunc(ctx, b.cancel)
-	defer stop()
-	rd, err := cab.Open(b, b.row.Packed.Size)
-	if err != nil {
-		return 0, err
-	}
-	if got := catalog.Digest(rd.Info().PackedSHA256); got != b.row.Packed.SHA256 {
-		return 0, errOtherCopy
-	}
-	if !stop() {
-		return 0, ctx.Err()
-	}
-	return rd.Body(), nil
-}
-
-// remember keeps a blob of one block in memory. The error is that of a damaged copy.
-func (b *remoteBlob) remember(ctx context.Context) error {
-	data, err := b.block(0)
-	if err != nil {
-		return err
-	}
-	return b.r.memory.put(ctx, b.row, data)
-}
-
-// Size implements Blob.
-func (b *remoteBlob) Size() int64 { return b.row.Packed.Size }
-
-// File implements Blob.
-func (b *remoteBlob) File() *os.File { return nil }
-
-// Close implements Blob. Reads under way fail.
-func (b *remoteBlob) Close() error {
-	b.cancel()
-	return nil
-}
-
-// ReadAt implements io.ReaderAt. Its errors wrap catalog.ErrUnavailable.
-func (b *remoteBlob) ReadAt(p []byte, off int64) (int, error) {
-	if off < 0 {
-		return 0, fmt.Errorf("blob %s: read at %d: negative offset", b.row.Digest, off)
-	}
-	if off+int64(len(p)) <= int64(len(b.head)) {
-		return copy(p, b.head[off:]), nil
-	}
-	n := 0
-	for n < len(p) && off < b.Size() {
-		data, err := b.block(off / readBlock)
-		if err != nil {
-			return n, err
-		}
-		c := copy(p[n:], data[off%readBlock:])
-		n += c
-		off += int64(c)
-	}
-	if n < len(p) {
-		return n, io.EOF
-	}
-	return n, nil
-}
-
-// block returns a block, fetching it if nobody has or is doing so.
-func (b *remoteBlob) block(no int64) ([]byte, error) {
-	b.mu.Lock()
-	if bl, ok := b.blocks.Get(no); ok {
-		b.mu.Unlock()
-		<-bl.done
-		return bl.data, bl.err
-	}
-	bl := &block{no: no, done: make(chan struct{})}
-	b.blocks.Put(no, bl, 1)
-	b.blocks.Trim(readBlocks)
-	sources := b.sources
-	if sources[0] == theBucket { // its reader has a cache too
-		b.blocks.Trim(2)
-	}
-	b.mu.Unlock()
-
-	bl.data, bl.err = b.fetch(no, sources)
-	close(bl.done)
-	if bl.err != nil {
-		b.forget(bl)
-	}
-	return bl.data, bl.err
-}
-
-func (b *remoteBlob) forget(bl *block) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if kept, _ := b.blocks.Peek(bl.no); kept == bl {
-		b.blocks.Delete(bl.no)
-	}
-}
-
-// fetch asks the sources in turn; one that answers is asked first from then on.
-func (b *remoteBlob) fetch(no int64, sources []catalog.NodeID) ([]byte, error) {
-	off := no * readBlock
-	buf := make([]byte, min(readBlock, b.Size()-off))
-	var tried []error
-	for i, src := range sources {
-		err := b.readFrom(src, buf, off)
-		if err == nil {
-			if i > 0 {
-				b.mu.Lock()
-				b.sources = append([]catalog.NodeID{src}, without(sources, src)...)
-				b.mu.Unlock()
-			}
-			return buf, nil
-		}
-		tried = append(tried, fmt.Errorf("from %s: %w", src, err))
-		if b.ctx.Err() != nil {
-			break
-		}
-	}
-	return nil, fmt.Errorf("blob %s: offset %d: %v: %w", b.row.Digest, off, errors.Join(tried...), catalog.ErrUnavailable)
-}
-
-// readFrom fills buf from one member's copy.
-func (r *Replicator) readFrom(ctx context.Context, src catalog.NodeID, row catalog.Blob, buf []byte, off int64) error {
-	ctx, dog := watchdog.Start(ctx, r.toBegin())
-	defer dog.Stop()
-	body, total, err := r.cfg.Peers.Blob(ctx, r.cfg.PeerAddr(src), row.Digest, off, int64(len(buf)))
-	if err != nil {
-		return dog.Explain(err)
-	}
-	defer body.Close()
-	dog.Reset(r.cfg.Stall)
-	if total != row.Packed.Size {
-		return errOtherCopy
-	}
-	_, err = io.ReadFull(body, buf)
-	return dog.Explain(err)
 }

@@ -85,7 +85,7 @@ func TestCache(t *testing.T) {
 		ask(t, addr, "GET", dbgPath, "Range: bytes=5-9").want(t, 206, elf[5:10], nil)
 	}
 	ask(t, addr, "GET", dbgPath, "Range: bytes=2097152-2097160").want(t, 206, elf[2097152:2097161], nil)
-	if n := p.Cache.Bytes() + int64(p.Cache.Pouring()); n != int64(len(content)) {
+	if n := p.Cache.Bytes() + int64(p.Cache.InUse()); n != int64(len(content)) {
 		t.Errorf("%d bytes in the cache, or on their way, after small parts, want the %d from before", n, len(content))
 	}
 	ask(t, addr, "GET", dbgPath, "Range: bytes=0-134217727").want(t, 206, elf, nil)
@@ -121,8 +121,7 @@ func TestCacheGzip(t *testing.T) {
 	}
 }
 
-// TestCacheForeign: what other nodes hold is fetched once in each form, and checked
-// before it is kept.
+// TestCacheForeign: what other nodes hold is fetched once for all forms.
 func TestCacheForeign(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -133,10 +132,16 @@ func TestCacheForeign(t *testing.T) {
 	p.Cache = newCache(t, 64<<20)
 	addr := start(t, testConfig(), p)
 	packed := ask(t, addr, "GET", pdbCab).body
+	eventually(t, "the cabinet is in the cache", func() bool { return p.Cache.InUse() == 0 })
+	w.set(func() {
+		w.reading = func(off int64) {
+			if off > 0 {
+				t.Errorf("the replica was read again at offset %d", off)
+			}
+		}
+	})
 	zipped := ask(t, addr, "GET", pdbPath, "Accept-Encoding: gzip").body
 	ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
-	all := int64(len(packed) + len(zipped) + len(content))
-	eventually(t, "all forms are in the cache", func() bool { return p.Cache.Bytes() == all })
 	if got, err := cab.VerifyRaw(t.Context(), bytes.NewReader(packed), int64(len(packed))); err != nil || got.RawSize != 3<<20 {
 		t.Errorf("cabinet: %+v, %v", got, err)
 	}
@@ -144,9 +149,6 @@ func TestCacheForeign(t *testing.T) {
 		ask(t, addr, "GET", pdbCab).want(t, 200, packed, nil)
 		ask(t, addr, "GET", pdbPath, "Accept-Encoding: gzip").want(t, 200, zipped, nil)
 		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
-	}
-	if n := w.opened(); n > 5 { // once to make each form, and twice to find that it is there
-		t.Errorf("blob opened %d times, want at most 5", n)
 	}
 }
 
@@ -215,7 +217,7 @@ func TestCacheRepacked(t *testing.T) {
 		p.Cache = newCache(t, 64<<20)
 		addr := start(t, testConfig(), p)
 		ask(t, addr, "GET", pdbCab)
-		eventually(t, "the cabinet is in the cache", func() bool { return p.Cache.Pouring() == 0 })
+		eventually(t, "the cabinet is in the cache", func() bool { return p.Cache.InUse() == 0 })
 		pack(t, w.path(c.Digest), name, content)
 		got := ask(t, addr, "GET", pdbCab).body
 		if _, err := cab.VerifyRaw(t.Context(), bytes.NewReader(got), int64(len(got))); err != nil {
@@ -255,8 +257,7 @@ func TestCacheTogether(t *testing.T) {
 	}
 }
 
-// TestCacheLeft: when all clients of a cold blob have gone, the work for them stops, and
-// nothing of it is kept.
+// TestCacheLeft: when all clients of a cold blob have gone, the work for them stops.
 func TestCacheLeft(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -284,9 +285,9 @@ func TestCacheLeft(t *testing.T) {
 		}
 		synctest.Wait() // until the server has noticed it
 		close(goOn)
-		eventually(t, "the pour has ended", func() bool { return p.Cache.Pouring() == 0 })
-		if n := p.Cache.Bytes(); n != 0 {
-			t.Errorf("%d bytes are kept of a blob that nobody waited for", n)
+		eventually(t, "the download has ended", func() bool { return p.Cache.InUse() == 0 })
+		if n := p.Cache.Bytes(); n > 2<<20 {
+			t.Errorf("%d bytes were cached of a blob that nobody waited for", n)
 		}
 		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
 	})
@@ -309,7 +310,7 @@ func TestCacheTooSmall(t *testing.T) {
 	}
 }
 
-// TestCacheDamaged: a damaged copy is met while it is poured: no other bytes go out, it
+// TestCacheDamaged: a damaged copy is met while the cache is filled: no other bytes go out, it
 // is reported, and the next copy is the answer.
 func TestCacheDamaged(t *testing.T) {
 	t.Parallel()

@@ -74,9 +74,8 @@ type Config struct {
 	// ReachTimeout is how long a known key is retried while its bytes cannot be
 	// reached, before the connection is reset. Default 8 s.
 	ReachTimeout time.Duration
-	// StreamBytes is the memory that answers may take together while they are made
-	// from packed files, 16 MiB to 1 TiB. An eighth of it only makes them faster. What is
-	// kept for later requests comes on top. Default 288 MiB.
+	// StreamBytes is the memory that all downloads may use together for their buffers, 16 MiB to 1 TiB. Small answers that are kept
+	// for later requests come on top. Default 288 MiB.
 	StreamBytes int64
 	// NoticeTime is how long a stopping server that is asked for its readiness goes
 	// on accepting, so that load balancers hear of it first. Default 2 s; 0: not at

@@ -1,6 +1,7 @@
 package symhttp
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -146,12 +147,13 @@ func (c closer) Close() error {
 // SendPacked answers with a part of a packed file, and closes the file when the answer ends.
 func (rq *Request) SendPacked(b deliver.Blob, part deliver.Span) {
 	var src io.Reader = io.NewSectionReader(b, part.Off, part.N)
-	newBody := rq.Server.cfg.Pace().NewBody // a blob of another node has some blocks in memory
-	if f := b.File(); f != nil {
-		newBody = rq.Server.cfg.Pace().NewFileBody
-		if _, err := f.Seek(part.Off, io.SeekStart); err == nil {
-			src = io.LimitReader(f, part.N) // by sendfile
-		}
+	newBody := rq.Server.cfg.Pace().NewFileBody
+	if f := b.File(); f == nil {
+		// Each read of a remote blob is a request, so make them large. The struct hides WriteTo, which would bypass the buffer.
+		src = struct{ io.Reader }{bufio.NewReaderSize(src, int(min(part.N, 1<<20)))}
+		newBody = rq.Server.cfg.Pace().NewBody
+	} else if _, err := f.Seek(part.Off, io.SeekStart); err == nil {
+		src = io.LimitReader(f, part.N) // by sendfile
 	}
 	rq.Server.Stamp(rq.RequestCtx)
 	rq.SetContentType("application/octet-stream")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -383,65 +384,32 @@ func TestDrainTimeout(t *testing.T) {
 	})
 }
 
-// TestMemoryIsShared: an answer that finds no memory to unpack waits for it, and
-// gives up like any other that cannot be had.
-func TestMemoryIsShared(t *testing.T) {
+// TestStalledClientsBlockNobody lets more clients stall than the memory has blocks. They are disconnected long before the time for
+// all of their answers is over.
+func TestStalledClientsBlockNobody(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.add(t, "foo.pdb", noise(8<<20, 1), pdbKey)
+		content := noise(20<<20, 1)
+		w.add(t, "foo.pdb", content, pdbKey)
 		cfg := testConfig()
-		cfg.StreamBytes = 16 << 20
-		cfg.ReachTimeout = 300 * time.Millisecond
-		addr := start(t, cfg, w.public(t))
-		slow := useMemory(t, addr)
-		wantReset(t, addr, "GET", pdbPath)
-		ask(t, addr, "HEAD", pdbPath)
-		for _, c := range slow {
-			c.Close()
-		}
-		for range 50 { // the server notices at its next write
-			c := dial(t, addr)
-			c.send(t, request("GET", pdbPath))
-			if a, err := c.receive("GET"); err == nil && len(a.body) == 8<<20 {
-				return
-			}
-		}
-		t.Error("the memory never came back")
-	})
-}
-
-// useMemory has clients take all of 16 MiB for answers to pdbPath, which they do not read.
-func useMemory(t *testing.T, addr string) (slow []*conn) {
-	t.Helper()
-	for range 6 { // of 2 MiB and some each: an eighth of all is for unpacking ahead
-		c := dial(t, addr) // takes the header and nothing more, so the answer stays
-		c.send(t, request("GET", pdbPath))
-		if _, err := c.r.Peek(100); err != nil {
-			t.Fatal(err)
-		}
-		slow = append(slow, c)
-	}
-	return slow
-}
-
-// TestMemoryComesBack: who does not read an answer that takes memory is cut, long before the
-// time for all of it is over.
-func TestMemoryComesBack(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.add(t, "foo.pdb", noise(8<<20, 1), pdbKey)
-		cfg := testConfig()
-		cfg.StreamBytes = 16 << 20
+		cfg.StreamBytes, cfg.ReachTimeout = 16<<20, 100*time.Millisecond
 		cfg.WriteTimeout, cfg.ChunkTimeout, cfg.MinRate = time.Hour, 300*time.Millisecond, 1<<20
 		addr := start(t, cfg, w.public(t))
-		useMemory(t, addr)
-		begun := time.Now()
-		eventually(t, "there is memory for the next", func() bool {
-			_, err := attempt(t, addr, "GET", pdbPath, "Range: bytes=0-9")
-			return err == nil
-		})
-		if took := time.Since(begun); took < cfg.ChunkTimeout || took > 4*time.Second { // all of the answer may take 8 s
-			t.Errorf("the memory came back after %v, want soon after %v", took, cfg.ChunkTimeout)
+		var stalled []*conn
+		for i := range 18 {
+			c := dial(t, addr)
+			c.send(t, request("GET", pdbPath, fmt.Sprintf("Range: bytes=%d-", i<<20)))
+			if _, err := c.r.Peek(100); err != nil {
+				t.Fatal(err)
+			}
+			stalled = append(stalled, c)
+		}
+		ask(t, addr, "GET", pdbPath).want(t, 200, content, nil)
+		time.Sleep(4 * time.Second)
+		for i, c := range stalled {
+			if _, err := c.receive("GET"); !errors.Is(err, syscall.ECONNRESET) {
+				t.Errorf("stalled client %d: %v, want a reset", i, err)
+			}
 		}
 	})
 }

@@ -84,7 +84,7 @@ type Handler struct {
 	quiet        *slog.Logger // for warnings that may occur at every request
 
 	store    *deliver.Store
-	foreign  *deliver.Store // for files from upstreams; its memory is separate, so that they cannot delay the files of packages
+	foreign  *deliver.Store // for files from upstreams
 	resolved *resolved
 	waiting  atomic.Int32 // requests that have waited for an upstream longer than firstHold
 
@@ -103,10 +103,11 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 	}
 	limits := s.Config()
 	sending := deliver.Config{Pace: limits.Pace(), ReachTimeout: limits.ReachTimeout, StreamBytes: limits.StreamBytes}
+	store := deliver.New(s.Context(), sending, cfg.Blobs, cfg.Cache)
 	d := &Handler{
 		cfg: cfg, server: s, base: s.Context(), gate: s.Gate(), proxies: limits.Proxies, reachTimeout: limits.ReachTimeout, quiet: quietlog.Omit(s.Log()),
-		store:     deliver.New(s.Context(), sending, cfg.Blobs, cfg.Cache),
-		foreign:   deliver.New(s.Context(), sending, cfg.Upstreams, cfg.Cache),
+		store:     store,
+		foreign:   store.Secondary(cfg.Upstreams),
 		resolved:  newResolved(),
 		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Total Content-Length of the files sent to debuggers, in bytes."}),
 	}

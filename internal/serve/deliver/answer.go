@@ -34,13 +34,12 @@ type Answer struct {
 	Encoding string // Content-Encoding, empty for identity
 	Data     []byte // all bytes of a small answer, else nil; must not be changed
 
-	body    bodyFunc
-	keepFor time.Duration // how long other requests may use the answer; 0 if from belongs to this request
-	from    *object       // nil if keepFor is set
+	st      *Store
+	content *content
+	off     int64         // of the answer in content; not 0 for a section
+	keepFor time.Duration // how long other requests may use the answer
+	source  *source       // keeps the blob open until Close; nil if the answer is shared
 }
-
-// A bodyFunc returns the body for a part of an answer. It fails if the body is not ready at until.
-type bodyFunc func(until time.Time, part Span, conn net.Conn) (*Body, error)
 
 // ErrNoForm means that the blob does not have the requested form or section.
 var ErrNoForm = errors.New("the file is not available in the requested format")
@@ -51,14 +50,37 @@ func (a *Answer) Rangeable() bool { return a.Encoding == "" }
 // Body returns the body for a part of the answer. Its first bytes have been verified. Body fails if they are
 // not ready at until.
 func (a *Answer) Body(until time.Time, part Span, conn net.Conn) (*Body, error) {
-	return a.body(until, part, conn)
+	r := a.st.newReader(a.content, Span{a.off + part.Off, part.N})
+	r.fillsCache = part.N == a.content.size || part.N >= minCachedRange
+	if err := r.prepare(until); err != nil {
+		r.Close()
+		return nil, err
+	}
+	if r.hasDiskCopy() {
+		return a.st.cfg.NewFileBody(r, part.N, conn, r.Close), nil
+	}
+	return a.st.cfg.NewBody(r, part.N, conn, r.Close), nil
 }
 
 // Close releases the blob, unless a Body still reads it.
 func (a *Answer) Close() {
-	if a.from != nil {
-		a.from.Close()
+	if a.source != nil {
+		a.source.leave()
+		a.source = nil
 	}
+}
+
+// shared returns a copy of the answer for other requests.
+func (a *Answer) shared() *Answer {
+	copied := *a
+	copied.source = nil
+	return &copied
+}
+
+// memory returns the approximate size of the answer in memory.
+func (a *Answer) memory() int64 {
+	const fixed, perRun = 512, 64
+	return int64(fixed + len(a.Data) + len(a.content.head) + perRun*len(a.content.runs))
 }
 
 // Entity tags. The tag of the raw file is its digest, the tag of a cabinet is the packed digest, and the tag of the gzip

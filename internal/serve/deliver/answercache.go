@@ -10,10 +10,7 @@ import (
 	"symkeep/internal/sys/lru"
 )
 
-const (
-	maxAnswerBytes = 64 << 20 // of all answers in an answerCache
-	entryBytes     = 512      // of one answer, without its data
-)
+const maxAnswerBytes = 64 << 20 // of all answers in an answerCache
 
 // An answerCache has the answers that were requested last. If several requests need a new answer, one of them
 // creates it, and the others wait.
@@ -34,7 +31,7 @@ type cachedAnswer struct {
 // A pendingAnswer is an answer that one request is creating.
 type pendingAnswer struct {
 	ended chan struct{}
-	a     *Answer // nil if there is an error, or if only the request that created the answer can use it
+	a     *Answer // nil if there is an error
 	err   error
 }
 
@@ -55,9 +52,6 @@ func (c *answerCache) get(v Variant, create func() (*Answer, error)) (*Answer, e
 	if m := c.pending[v]; m != nil {
 		c.mu.Unlock()
 		<-m.ended
-		if m.a == nil && m.err == nil {
-			return create()
-		}
 		return m.a, m.err
 	}
 	m := &pendingAnswer{ended: make(chan struct{}), err: errNotCreated}
@@ -65,14 +59,13 @@ func (c *answerCache) get(v Variant, create func() (*Answer, error)) (*Answer, e
 	c.mu.Unlock()
 	defer c.finish(v, m)
 	a, err := create()
-	if m.err = err; err == nil && a.keepFor > 0 {
-		m.a = a
+	if m.err = err; err == nil {
+		m.a = a.shared()
 	}
 	return a, err
 }
 
-// finish adds a new answer to the cache if other requests can use it, and wakes the requests that wait for
-// it.
+// finish adds a new answer to the cache, and wakes the requests that wait for it.
 func (c *answerCache) finish(v Variant, m *pendingAnswer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,17 +86,10 @@ func (c *answerCache) find(v Variant) *Answer {
 	return e.a
 }
 
-// put adds an answer that was not created by get.
-func (c *answerCache) put(v Variant, a *Answer) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.add(v, a)
-}
-
 // add adds an answer, and removes the answers with the oldest use if the cache is too large. The caller holds
 // c.mu.
 func (c *answerCache) add(v Variant, a *Answer) {
-	c.cached.Put(v, cachedAnswer{v, a, c.now().Add(a.keepFor)}, int64(entryBytes+len(a.Data)))
+	c.cached.Put(v, cachedAnswer{v, a, c.now().Add(a.keepFor)}, a.memory())
 	c.cached.Trim(maxAnswerBytes)
 }
 

@@ -25,7 +25,7 @@ type Blob interface {
 	io.Closer
 	// Size returns the packed size in bytes.
 	Size() int64
-	// File returns the local file of the Blob, or nil if the bytes come from another node. The server may
+	// File returns the local file of the Blob, or nil if each read is a request to another node. The server may
 	// change the position in the file, because it uses sendfile. Close closes the file.
 	File() *os.File
 }
@@ -42,6 +42,10 @@ func (b fileBlob) ReadAt(p []byte, off int64) (int, error) { return b.f.ReadAt(p
 func (b fileBlob) Close() error                            { return b.f.Close() }
 func (b fileBlob) Size() int64                             { return b.size }
 func (b fileBlob) File() *os.File                          { return b.f }
+
+// A Sequencer is a Blob that may arrive as one stream, as from a bucket. While Sequential returns true, the server reads only a
+// little ahead, because each read at a distant offset would open another stream.
+type Sequencer interface{ Sequential() bool }
 
 // A Distruster is a Blob whose bytes come from other nodes. The server calls Distrust if the last bytes were
 // damaged. Then OpenBlob reads the next copy from different nodes, if there are any.

@@ -8,9 +8,8 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A debugger that opens a dump downloads many files in a row, and keeps its own copies. Hashing and writing a cache file costs about
-// half as much as decompressing it, and would compete with the next download. So during such a burst, a file enters the disk cache
-// only when it is requested a second time.
+// A debugger that opens a dump downloads many files in a row, and keeps its own copies. Writing a cache file would compete with the
+// next download. So during such a burst, a file enters the disk cache only when it is requested a second time.
 const (
 	burstFiles    = 6 // within burstWindow
 	burstWindow   = time.Second

@@ -62,9 +62,6 @@ func (p *pacedWriter) ReadFrom(r io.Reader) (sent int64, err error) {
 	if !limited {
 		return io.Copy(struct{ io.Writer }{p}, r)
 	}
-	if c, ok := p.conn.(interface{ FillPackets() (end func()) }); ok {
-		defer c.FillPackets()()
-	}
 	chunk := &io.LimitedReader{R: part.R}
 	for part.N > 0 {
 		chunk.N = min(part.N, fileChunk)

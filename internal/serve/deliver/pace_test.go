@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"symkeep/internal/serve/deliver"
-	"symkeep/internal/store/blobstore"
 )
 
 // slowSource creates parts, and needs some time for each.
@@ -71,19 +70,20 @@ func TestPace(t *testing.T) {
 }
 
 // TestPause checks that a client can read nothing for long and then get the rest of a file. It is
-// disconnected if its answer uses memory that other requests wait for.
+// disconnected if its answer has no file, and so takes memory.
 func TestPause(t *testing.T) {
 	content := noise(3 << 20)
+	file := pack(content)
 	for _, cached := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			var cache *blobstore.Cache
+			var o options
 			if cached {
-				cache = newCache(t)
+				o.cache = room
 			}
-			st, _, d := newStore(t, content, cache)
+			st := newWorld(t, file, o)
 			for _, request := range []string{"first", "second"} { // the second one finds the file in the cache
 				synctest.Wait()
-				a, err := st.Open(deliver.Variant{Digest: d}, soon())
+				a, err := st.Open(deliver.Variant{Digest: file.digest}, soon())
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -13,17 +13,14 @@ import (
 const (
 	maxDataBytes = 64 << 10 // bytes; larger answers are not stored in memory
 
-	// checkedFor is the time until bytes have to be verified again. It can be long, because disks fail slowly, and the
-	// scrub verifies every copy regularly.
-	checkedFor = 15 * time.Minute
-	// cachedFor is how long an answer may use a file of the cache without looking it up there.
-	cachedFor = time.Minute
+	// describedFor is how long the size and entity tag of a larger answer are used without opening the blob again.
+	describedFor = time.Minute
 )
 
 // Config has the limits of a Store.
 type Config struct {
 	Pace
-	// ReachTimeout limits the time to open another copy after one was damaged.
+	// ReachTimeout limits how long a running download waits for memory, or for another replica.
 	ReachTimeout time.Duration
 	// StreamBytes limits the memory that all running answers use together.
 	StreamBytes int64
@@ -34,19 +31,39 @@ type Store struct {
 	base    context.Context // ends when the server stops
 	cfg     Config
 	blobs   Blobs
-	cache   *blobstore.Cache // nil if unpacked files are not stored on the disk
+	cache   *blobstore.Cache // nil if nothing is cached on the disk
 	answers *answerCache
-	memory  *budget
+	sources *sources
+	memory  *memory
+	ceiling int64 // this store takes no more memory when this many bytes are in use
 	burst   burstDetector
 
+	searches chan struct{} // has an element for each running search
+
 	mu    sync.Mutex
-	asked map[Variant]struct{} // see askedBefore
+	asked map[blobstore.CacheKey]struct{} // see askedBefore
 }
 
 // New returns a Store that works until base ends. cache may be nil.
 func New(base context.Context, cfg Config, blobs Blobs, cache *blobstore.Cache) *Store {
-	return &Store{base: base, cfg: cfg, blobs: blobs, cache: cache, answers: newAnswerCache(time.Now),
-		memory: newBudget(cfg.StreamBytes), asked: map[Variant]struct{}{}}
+	return &Store{
+		base: base, cfg: cfg, blobs: blobs, cache: cache,
+		answers:  newAnswerCache(time.Now),
+		sources:  newSources(),
+		memory:   newMemory(cfg.StreamBytes),
+		ceiling:  cfg.StreamBytes,
+		searches: make(chan struct{}, maxSearches),
+		asked:    map[blobstore.CacheKey]struct{}{},
+	}
+}
+
+// Secondary returns a Store for less important blobs, which shares the memory and the cache of st. It leaves an eighth of the
+// memory to st, so that its slow replicas cannot block the downloads of st.
+func (st *Store) Secondary(blobs Blobs) *Store {
+	secondary := New(st.base, st.cfg, blobs, st.cache)
+	secondary.memory = st.memory
+	secondary.ceiling = st.ceiling - st.ceiling/8
+	return secondary
 }
 
 // Open returns an answer. It fails if the answer is not ready at until. The error is ErrNoForm if the blob
@@ -55,81 +72,47 @@ func (st *Store) Open(v Variant, until time.Time) (*Answer, error) {
 	return st.answers.get(v, func() (*Answer, error) { return st.create(v, until) })
 }
 
-// Erase removes the blobs that retired selects from the memory and from the cache on the disk.
+// Erase ends the downloads of the blobs that retired selects, and removes these blobs from memory and from the disk cache.
 func (st *Store) Erase(retired func(catalog.Digest) bool) {
+	st.sources.erase(retired)
 	if st.cache != nil {
 		st.cache.Erase(retired)
 	}
 	st.answers.erase(retired)
 }
 
-// create creates an answer. It reads a small answer into memory. For a larger one it uses a verified file if
-// there is one. Otherwise the bytes are created when they are sent.
+// create creates an answer. It reads a small one into memory. The bytes of a larger one are loaded when they are sent.
 func (st *Store) create(v Variant, until time.Time) (*Answer, error) {
-	ctx, cancel := context.WithDeadline(st.base, until)
-	defer cancel()
-	open := st.openPacked
-	if v.Form == Raw {
-		open = st.openRaw
-	}
-	o, err := open(ctx, v.Digest)
+	src := st.sources.join(st, v.Digest)
+	a, err := src.describe(v, until)
 	if err != nil {
+		src.leave()
 		return nil, err
 	}
-	if v.Form == Raw && o.raw == nil {
-		st.burst.record(v.Digest)
-	}
-	a, err := o.newAnswer(v)
-	if err != nil {
-		o.Close()
-		return nil, err
-	}
-	if a.Size <= maxDataBytes {
-		defer o.Close()
-		a.Data, err = o.read(a, until)
-		a.body, a.keepFor = nil, checkedFor
-		return a, err
-	}
-	if f := o.cachedFile(v, a); f != nil {
-		defer o.Close()
-		a.body, a.keepFor = st.sendFile(f), cachedFor
+	if a.Size > maxDataBytes {
+		a.source, a.keepFor = src, describedFor
 		return a, nil
 	}
-	a.body, a.from = o.throughCache(v, a), o
+	defer src.leave()
+	a.Data, a.keepFor = make([]byte, a.Size), blobstore.TrustTime
+	if err := st.read(a.content, a.Data, 0, until); err != nil {
+		return nil, err
+	}
 	return a, nil
 }
 
-// read returns all bytes of an answer.
-func (o *object) read(a *Answer, until time.Time) ([]byte, error) {
-	b, err := a.body(until, Span{0, a.Size}, nil)
-	if err != nil {
-		return nil, err
+// read fills p with the bytes of c from off on.
+func (st *Store) read(c *content, p []byte, off int64, until time.Time) error {
+	r := st.newReader(c, Span{off, int64(len(p))})
+	defer r.Close()
+	if err := r.prepare(until); err != nil {
+		return err
 	}
-	defer b.Close()
-	data := make([]byte, a.Size)
-	_, err = io.ReadFull(b, data)
-	return data, err
+	_, err := io.ReadFull(r, p)
+	return err
 }
 
-// maxAsked bounds the variants that askedBefore remembers.
-const maxAsked = 4096
-
-// askedBefore reports whether a variant was requested before.
-func (st *Store) askedBefore(v Variant) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if _, ok := st.asked[v]; ok {
-		return true
-	}
-	if len(st.asked) >= maxAsked {
-		clear(st.asked)
-	}
-	st.asked[v] = struct{}{}
-	return false
-}
-
-// suspect reports a copy if the error means that it is damaged. Errors of the client's connection do not
-// count.
+// suspect reports a replica if the error means that it is corrupt.
 func (st *Store) suspect(d catalog.Digest, err error) {
 	if isDamage(err) {
 		st.answers.drop(d)

@@ -1,8 +1,7 @@
 package deliver
 
 import (
-	"context"
-	"io"
+	"time"
 
 	"symkeep/internal/catalog"
 )
@@ -16,29 +15,19 @@ const (
 // AddToZip writes a blob to a zip archive. It copies the stored deflate stream, so nothing is decompressed or compressed again.
 // After an error, the caller must abandon the archive.
 func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) error {
-	ctx, cancel := context.WithTimeout(st.base, st.cfg.ReachTimeout)
-	defer cancel()
-	o, err := st.openPacked(ctx, d)
+	src := st.sources.join(st, d)
+	defer src.leave()
+	until := time.Now().Add(st.cfg.ReachTimeout)
+	rep, err := src.open(until)
 	for attempt := 0; attempt < maxOthers && isDamage(err); attempt++ {
-		o, err = st.openPacked(ctx, d) // the corrupt replica has been reported, so this opens another one
+		rep, err = src.open(until) // the corrupt replica has been reported, so this opens another one
 	}
 	if err != nil {
 		return err
 	}
-	defer o.Close()
-	if err := o.reservePacked(ctx); err != nil {
-		return err
-	}
-	gzipped, gzipSize := o.cab.Gzip()
-	defer gzipped.Close()
-	deflatedSize := gzipSize - gzipHeaderBytes - gzipTrailerBytes
-	if _, err := io.CopyN(io.Discard, gzipped, gzipHeaderBytes); err != nil {
-		return err
-	}
-	entry := zipEntry{name: name, crc32: o.cab.Info().RawCRC32, size: uint64(o.size), deflatedSize: uint64(deflatedSize)}
-	if err := archive.addDeflated(entry, gzipped); err != nil {
-		st.suspect(d, err)
-		return err
-	}
-	return nil
+	deflated := Span{gzipHeaderBytes, rep.info.GzipSize - gzipHeaderBytes - gzipTrailerBytes}
+	r := st.newReader(rep.gzipContent(), deflated)
+	defer r.Close()
+	entry := zipEntry{name: name, crc32: rep.info.RawCRC32, size: uint64(rep.info.RawSize), deflatedSize: uint64(deflated.N)}
+	return archive.addDeflated(entry, r)
 }

@@ -1,28 +1,22 @@
 package blobstore
 
 import (
-	"container/list"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/lru"
 )
 
-// trustTime is how long bytes are given out after they were checked. Cached files
-// carry no checksums of their own, so an older one, and one that an earlier process
-// left, is made again from the packed blob.
-const trustTime = 15 * time.Minute
-
-// spareShare is the part of a cache that is free between two pours: a sixteenth.
-const spareShare = 16
+// unfitFor is how long nothing new is cached after the disk failed.
+const unfitFor = time.Minute
 
 // A Form says which bytes of a blob a cached file has.
 type Form string
@@ -31,57 +25,41 @@ type Form string
 const (
 	FormRaw    Form = "raw"
 	FormGzip   Form = "gz"     // of the gzip answer, cut out of a cabinet
-	FormPacked Form = "packed" // of a blob that other nodes hold
+	FormPacked Form = "packed" // the body of a blob that other nodes hold
 )
 
-// A Cache keeps bytes of blobs that are asked for often, as files in one directory,
-// within a bound. What is evicted while open stays readable, and on the disk beyond the
-// bound until it is closed. Nothing in it is durable, everything in it can be made again.
-// Close it. Safe for concurrent use.
+// A CacheKey identifies one form of a blob.
+type CacheKey struct {
+	Digest catalog.Digest // of the raw bytes for FormRaw, else of the packed file
+	Form   Form
+}
+
+// A Cache stores forms of recently downloaded blobs as files in one directory. The files never exceed its limit: it deletes the
+// least recently used ones before it writes, and writes nothing if all of them are in use. Nothing in it is durable, because
+// everything can be created again. It is safe for concurrent use. Close it.
 type Cache struct {
 	dir     string
 	max     int64
 	reserve func(Use, int64) (*reservation, error)
 	now     func() time.Time
 
-	base    context.Context // ends with the cache, and every pour with it
-	end     context.CancelFunc
-	working sync.WaitGroup // pours, and what removes files
-	held    atomic.Int64   // bytes of chunks in use
+	working  sync.WaitGroup // writes, and deletions in the background
+	deleting sync.Mutex     // held while files are chosen and deleted
 
-	removing sync.Mutex // held by removeDoomed
-
-	mu      sync.Mutex
-	entries map[cacheKey]*list.Element
-	order   *list.List // of *cached, latest use first
-	bytes   int64      // of entries
-	doomed  []string   // to be removed
-	filling int64      // of pours under way
-	pours   map[cacheKey]*pour
-	failed  time.Time // when the disk last did
+	mu      sync.Mutex // also guards the state of each CachedFile
+	files   lru.Map[CacheKey, *CachedFile]
+	inUse   map[*CachedFile]int // the number of users
+	dropped []*CachedFile       // no longer in files, but still on the disk
+	bytes   int64               // on the disk, including dropped files and running writes
+	serial  int                 // of the newest file
+	failed  time.Time           // when the disk last did
 	closed  bool
-}
-
-type cacheKey struct {
-	digest catalog.Digest
-	form   Form
-}
-
-type cached struct {
-	key    cacheKey
-	blob   catalog.Digest
-	file   os.FileInfo // as it was checked
-	filled time.Time
 }
 
 // OpenCache opens an empty cache under cache/ of a store's data directory. It
 // holds up to max bytes, none with max 0.
 func OpenCache(s *Store, max int64) (*Cache, error) {
-	c := &Cache{
-		dir: s.path("cache"), max: max, reserve: s.reserve, now: s.cfg.Now,
-		entries: make(map[cacheKey]*list.Element), order: list.New(), pours: make(map[cacheKey]*pour),
-	}
-	c.base, c.end = context.WithCancel(context.Background())
+	c := &Cache{dir: s.path("cache"), max: max, reserve: s.reserve, now: s.cfg.Now, inUse: map[*CachedFile]int{}}
 	last := s.path("tmp", randomName())
 	if err := durable.Rename(c.dir, last); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("blob cache: %w", err)
@@ -89,188 +67,178 @@ func OpenCache(s *Store, max int64) (*Cache, error) {
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return nil, fmt.Errorf("blob cache: %w", err)
 	}
-	c.doomed = []string{last}
-	c.working.Go(c.removeDoomed)
+	c.working.Go(func() { _ = os.RemoveAll(last) }) // else the next start does
 	return c, nil
 }
 
-// Close ends the pours under way and waits for them. It may be called again.
+// Close waits for running writes, and refuses further ones. It may be called again.
 func (c *Cache) Close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	c.end()
 	c.working.Wait()
 }
 
-func (c *Cache) path(k cacheKey) string {
-	return filepath.Join(c.dir, k.digest.String()+"."+string(k.form))
-}
-
-// Get opens a form of a blob, if it is here. The caller closes it.
-func (c *Cache) Get(d catalog.Digest, form Form) (*os.File, bool) {
-	k := cacheKey{d, form}
-	c.mu.Lock()
-	el, ok := c.entries[k]
-	if ok && c.old(el) {
-		ok = false
-		c.remove(el)
-	}
-	if ok {
-		c.order.MoveToFront(el)
-	}
-	c.mu.Unlock()
-	if !ok {
-		return nil, false
-	}
-	f, ok := c.open(el)
-	if !ok { // evicted meanwhile, or removed or written to by someone
-		c.drop(k)
-	}
-	return f, ok
-}
-
-func (c *Cache) old(el *list.Element) bool { return c.now().Sub(el.Value.(*cached).filled) > trustTime }
-
-// open opens the file of an entry if it is the one that was checked.
-func (c *Cache) open(el *list.Element) (*os.File, bool) {
-	e := el.Value.(*cached)
-	f, err := durable.Open(c.path(e.key))
-	if err != nil {
-		return nil, false
-	}
-	if fi, err := f.Stat(); err != nil || !SameFile(e.file, fi) {
-		f.Close()
-		return nil, false
-	}
-	return f, true
-}
-
-// drop removes an entry whose file is not the one that was checked.
-func (c *Cache) drop(k cacheKey) {
+// Use returns the file for a key, or nil if there is none. The file may be incomplete. The caller must call Release.
+func (c *Cache) Use(key CacheKey) *CachedFile {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	el, ok := c.entries[k]
+	f, ok := c.files.Get(key)
 	if !ok {
-		return
+		return nil
 	}
-	if fi, err := os.Lstat(c.path(k)); err != nil || !SameFile(el.Value.(*cached).file, fi) {
-		c.remove(el)
-	}
+	c.inUse[f]++
+	return f
 }
 
-// evict makes room for n more bytes, dropping the least recently used entries. It
-// reports false, dropping nothing, if that cannot be done. c.mu is held, which keeps
-// the bound exact; makeRoom leaves it little to do.
-func (c *Cache) evict(n int64) bool {
-	if c.filling+n > c.max {
-		return false
-	}
-	for c.bytes+c.filling+n > c.max && c.order.Len() > 0 && c.remove(c.order.Back()) {
-	}
-	return c.bytes+c.filling+n <= c.max
-}
-
-// remove drops an entry. Its file goes while nobody waits: a large one takes as long as to
-// unpack a good part of it. It reports false if the system keeps an open file, as Windows does.
-// c.mu is held.
-func (c *Cache) remove(el *list.Element) bool {
-	e := el.Value.(*cached)
-	path := c.newPath()
-	if err := durable.Rename(c.path(e.key), path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	c.order.Remove(el)
-	delete(c.entries, e.key)
-	c.bytes -= e.file.Size()
-	if c.doomed = append(c.doomed, path); len(c.doomed) == 1 && !c.closed {
-		c.working.Go(c.removeDoomed)
-	}
-	return true
-}
-
-// removeDoomed removes files, and the directory of the last run, one by one.
-func (c *Cache) removeDoomed() {
-	c.removing.Lock()
-	defer c.removing.Unlock()
+// Create is like Use, but adds a file without blocks if there is none. It does not access the disk.
+func (c *Cache) Create(layout CacheLayout) *CachedFile {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for len(c.doomed) > 0 {
-		path := c.doomed[0]
-		c.mu.Unlock()
-		_ = os.RemoveAll(path) // else the next start does
-		c.mu.Lock()
-		c.doomed = c.doomed[1:]
+	f, ok := c.files.Get(layout.Key)
+	if !ok {
+		c.serial++
+		name := fmt.Sprintf("%s.%d.%s", layout.Key.Digest, c.serial, layout.Key.Form)
+		f = &CachedFile{c: c, layout: layout, path: filepath.Join(c.dir, name), blocks: make([]cachedBlock, layout.Blocks)}
+		c.files.Put(layout.Key, f, 0)
 	}
+	c.inUse[f]++
+	return f
 }
 
-// Erase removes all forms of the blobs that retired selects, and stops making them.
+// Complete reports whether the cache has all blocks of a form, and returns the size of the form.
+func (c *Cache) Complete(key CacheKey) (size int64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f, ok := c.files.Get(key)
+	if !ok || f.stored < len(f.blocks) {
+		return 0, false
+	}
+	return f.layout.Size, true
+}
+
+// Erase deletes all forms of the blobs that retired selects, even if they are in use.
 func (c *Cache) Erase(retired func(catalog.Digest) bool) {
-	blobs := map[cacheKey]catalog.Digest{}
 	c.mu.Lock()
-	for k, el := range c.entries {
-		blobs[k] = el.Value.(*cached).blob
-	}
-	for k, p := range c.pours {
-		blobs[k] = p.src.Blob
+	all := slices.Collect(c.files.Values())
+	c.mu.Unlock()
+	selected := slices.DeleteFunc(all, func(f *CachedFile) bool { return !retired(f.layout.Blob) })
+	c.mu.Lock()
+	for _, f := range selected {
+		c.drop(f)
 	}
 	c.mu.Unlock()
-	for k, d := range blobs {
-		if retired(d) {
-			c.erase(k)
+	c.deleting.Lock()
+	defer c.deleting.Unlock()
+	c.deleteDropped()
+}
+
+// Shrink deletes files with at least n bytes, or all files. Those that are in use go last, and their readers continue without them.
+func (c *Cache) Shrink(n int64) {
+	c.deleting.Lock()
+	defer c.deleting.Unlock()
+	c.mu.Lock()
+	n = c.dropIdle(n)
+	for f := range c.inUse {
+		if n > 0 && !f.dropped {
+			n -= f.size
+			c.drop(f)
 		}
 	}
+	c.mu.Unlock()
+	c.deleteDropped()
 }
 
-func (c *Cache) erase(k cacheKey) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p, ok := c.pours[k]; ok {
-		p.cancel()
-	}
-	if el, ok := c.entries[k]; ok {
-		c.remove(el)
-	}
-}
-
-// Shrink evicts what was not used for longest, at least n bytes if there are as many.
-func (c *Cache) Shrink(n int64) {
-	left := c.Bytes() - n
-	c.evictWhile(func() bool { return c.order.Len() > 0 && c.bytes > left })
-	c.removeDoomed() // the caller needs the space now
-}
-
-// makeRoom evicts what was not used for longest until a part of the cache is free: to remove its
-// files while the next form is made would slow that down. What was used last stays, however large.
-func (c *Cache) makeRoom() {
-	c.evictWhile(func() bool { return c.order.Len() > 1 && c.bytes+c.filling > c.max-c.max/spareShare })
-}
-
-// evictWhile evicts what was not used for longest, again and again. Others get their turn
-// between two; more is called with c.mu held.
-func (c *Cache) evictWhile(more func() bool) {
-	evicted := func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return more() && c.remove(c.order.Back())
-	}
-	for evicted() {
-	}
-}
-
-// newPath names a file that is no entry.
-func (c *Cache) newPath() string { return filepath.Join(c.dir, "tmp-"+randomName()) }
-
-// Bytes returns how many bytes the cache holds.
+// Bytes returns the size of all files.
 func (c *Cache) Bytes() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.bytes
 }
 
-// Pouring returns how many forms are on their way.
-func (c *Cache) Pouring() int {
+// InUse returns the number of files that are being read or filled.
+func (c *Cache) InUse() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.pours)
+	return len(c.inUse)
+}
+
+// committed returns the bytes that the files in use have, or have reserved. The caller holds c.mu.
+func (c *Cache) committed() (n int64) {
+	for f := range c.inUse {
+		if !f.dropped {
+			n += f.size + f.reserved
+		}
+	}
+	return n
+}
+
+// allocate deletes idle files until n more bytes fit, and adds them to the size of f. It reports false if they don't fit.
+func (c *Cache) allocate(f *CachedFile, n int64) bool {
+	c.deleting.Lock()
+	defer c.deleting.Unlock()
+	c.deleteDropped()
+	c.mu.Lock()
+	c.dropIdle(c.bytes + n - c.max)
+	c.mu.Unlock()
+	c.deleteDropped()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if f.dropped || c.bytes+n > c.max {
+		return false
+	}
+	c.bytes += n
+	f.size += n
+	f.reserved = max(0, f.reserved-n)
+	return true
+}
+
+// dropIdle drops the least recently used files that are not in use, until their sizes add up to n. It returns how many bytes are
+// still missing. The caller holds c.mu.
+func (c *Cache) dropIdle(n int64) (missing int64) {
+	for range c.files.Len() {
+		if n <= 0 {
+			break
+		}
+		f, _ := c.files.Oldest()
+		if c.inUse[f] > 0 {
+			c.files.Get(f.layout.Key) // counts as a use
+			continue
+		}
+		n -= f.size
+		c.drop(f)
+	}
+	return n
+}
+
+// drop hides a file from all users. deleteDropped removes it from the disk. The caller holds c.mu.
+func (c *Cache) drop(f *CachedFile) {
+	if f.dropped {
+		return
+	}
+	f.dropped = true
+	c.files.Delete(f.layout.Key)
+	if f.size > 0 {
+		c.dropped = append(c.dropped, f)
+	}
+}
+
+// deleteDropped deletes the dropped files. If the system refuses, as Windows can, the next call tries again. The caller holds
+// c.deleting.
+func (c *Cache) deleteDropped() {
+	c.mu.Lock()
+	files := c.dropped
+	c.dropped = nil
+	c.mu.Unlock()
+	for _, f := range files {
+		err := f.delete()
+		c.mu.Lock()
+		if err == nil {
+			c.bytes -= f.size
+		} else {
+			c.dropped = append(c.dropped, f)
+		}
+		c.mu.Unlock()
+	}
 }

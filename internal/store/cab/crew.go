@@ -26,11 +26,10 @@ var inflating = make(chan struct{}, runtime.NumCPU())
 type crew struct {
 	r       *Reader
 	end     int
-	upTo    int64                        // raw offset at which the last group may end early
-	window  int                          // groups in memory at the same time, 1 to maxWindow
-	workers int                          // of which so many are inflated at the same time, at most as many
-	strict  bool                         // also fill whole and gzip, and check cabinet blocks
-	lend    func(group, size int) []byte // see Lender; nil: nobody does
+	upTo    int64 // raw offset at which the last group may end early
+	window  int   // groups in memory at the same time, 1 to maxWindow
+	workers int   // of which so many are inflated at the same time, at most as many
+	strict  bool  // also fill whole and gzip, and check cabinet blocks
 
 	mu      sync.Mutex
 	changed sync.Cond // due, or err
@@ -150,10 +149,7 @@ func (c *crew) begin() *inflateJob {
 	} else {
 		j = idleJobs.Get().(*inflateJob)
 	}
-	j.index, j.raw = c.next, nil
-	if c.lend != nil {
-		j.raw = c.lend(j.index, c.size(j.index))
-	}
+	j.index = c.next
 	c.next++
 	return j
 }
@@ -162,7 +158,6 @@ func (c *crew) begin() *inflateJob {
 func (c *crew) close() {
 	for _, j := range append(c.free, c.ready[:]...) {
 		if j != nil {
-			j.raw = nil // it may be lent
 			idleJobs.Put(j)
 		}
 	}
@@ -173,12 +168,10 @@ func (c *crew) close() {
 // two, and new buffers for each would cost as much as a good part of the inflating.
 var idleJobs = sync.Pool{New: func() any { return new(inflateJob) }}
 
-// inflateJob inflates one group, into buffers that later groups reuse or into memory that is
-// lent for it.
+// inflateJob inflates one group, into buffers that later groups reuse.
 type inflateJob struct {
 	index       int
 	packed, raw []byte
-	own         []byte // where raw is, unless its memory is lent
 	whole       []byte // a copy of the packed group, in a strict run
 	gzip        int    // its deflate bytes in the gzip answer, in a strict run
 	err         error
@@ -187,12 +180,10 @@ type inflateJob struct {
 // run does the work; of c it reads only what does not change.
 func (j *inflateJob) run(c *crew) {
 	r := c.r
-	if j.raw == nil {
-		if size := r.l.rawGroup(j.index); cap(j.own) < size {
-			j.own = make([]byte, size)
-		}
-		j.raw = j.own[:c.size(j.index)]
+	if size := r.l.rawGroup(j.index); cap(j.raw) < size {
+		j.raw = make([]byte, size)
 	}
+	j.raw = j.raw[:c.size(j.index)]
 	p, err := r.packed(j.packed, j.index)
 	if err != nil {
 		j.err = err

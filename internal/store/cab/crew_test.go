@@ -81,58 +81,6 @@ func TestRangeWritesInOrder(t *testing.T) {
 	}
 }
 
-// lender lends memory for every other group, and for the last one.
-type lender struct {
-	t    *testing.T
-	lent [7][]byte // by group
-	got  []byte
-}
-
-func (l *lender) Lend(off int64, n int) []byte {
-	if i := off / cab.GroupSize; i%2 == 0 {
-		l.lent[i] = make([]byte, n)
-		return l.lent[i]
-	}
-	return nil
-}
-
-func (l *lender) Write(p []byte) (int, error) {
-	if m := l.lent[len(l.got)/cab.GroupSize]; m != nil && (len(m) != len(p) || &m[0] != &p[0]) {
-		l.t.Errorf("the group at %d is not in the memory lent for it", len(l.got))
-	}
-	l.got = append(l.got, p...)
-	return len(p), nil
-}
-
-// TestRangeInLentMemory: whole groups are inflated where a Lender wants them, from any of them
-// on; a range that begins within one is not.
-func TestRangeInLentMemory(t *testing.T) {
-	data := random(6*cab.GroupSize+5, 7)
-	for _, c := range containers {
-		f, info := pack(t, c, cab.Options{}, data, len(data))
-		r, err := cab.Open(f, info.PackedSize)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for off, lent := range map[int]int{0: 4, cab.GroupSize: 3, 1: 0} {
-			l := &lender{t: t}
-			raw := r.Range(int64(off), int64(len(data)-off))
-			if _, err := io.Copy(l, raw); err != nil || !bytes.Equal(l.got, data[off:]) {
-				t.Errorf("%v from %d: %v, right bytes %t", c, off, err, bytes.Equal(l.got, data[off:]))
-			}
-			for _, m := range l.lent {
-				if m != nil {
-					lent--
-				}
-			}
-			if lent != 0 {
-				t.Errorf("%v from %d: %d more groups should have been lent memory", c, off, lent)
-			}
-			raw.Close()
-		}
-	}
-}
-
 // TestRangeReadThenWritten: what was read is not written again. Reading inflates as many
 // groups at once as there are workers.
 func TestRangeReadThenWritten(t *testing.T) {

@@ -101,3 +101,18 @@ func (r *Reader) RangeWorkers(off, n int64, window, workers int) io.ReadCloser {
 	s.(*rangeReader).crew.workers = workers
 	return s
 }
+
+// Gzip returns the gzip forms of all runs as one stream, and the length that the file promises.
+func (r *Reader) Gzip() (io.ReadCloser, int64) {
+	runs := r.Runs()
+	room := min(RunRoom, r.l.PackedSize)
+	packed, out := make([]byte, room), make([]byte, room)
+	load := func(_ []byte, i int) ([]byte, error) {
+		p, err := r.ReadRun(packed, runs[i])
+		if err != nil {
+			return nil, err
+		}
+		return r.GzipRun(out, runs[i], p)
+	}
+	return &groupStream{groups: len(runs), load: load, left: r.l.GzipSize}, r.l.GzipSize
+}

@@ -127,8 +127,7 @@ func (p *Proof) inflate(j *inflateJob, first bool) (err error) {
 		return err
 	}
 	size := p.r.l.rawGroup(j.index)
-	j.own = slices.Grow(j.own[:0], size)
-	j.raw = j.own[:size]
+	j.raw = slices.Grow(j.raw[:0], size)[:size]
 	inflating <- struct{}{}
 	defer func() { <-inflating }()
 	if !first {

@@ -34,16 +34,6 @@ func (r *Reader) RangeWindow(off, n int64, window int) io.ReadCloser {
 	}
 }
 
-// A Lender is a writer that can have bytes made where it keeps them: WriteTo of a Range that
-// has not been read from inflates into its memory, up to twice as many groups ahead.
-type Lender interface {
-	io.Writer
-	// Lend returns memory for n bytes, off after the first one that is ever written, or nil if
-	// there is none. Write is given that memory then, when it is the turn of those bytes. It is
-	// called by one goroutine at a time, which may be while another one writes.
-	Lend(off int64, n int) []byte
-}
-
 type rangeReader struct {
 	crew *crew  // nil: there is nothing to read
 	skip int    // bytes of the next group before the range
@@ -81,7 +71,7 @@ func (s *rangeReader) take(j *inflateJob) {
 }
 
 // WriteTo implements io.WriterTo. It calls w.Write for one group after the other, from
-// several goroutines in turn; w may be a Lender. Any error is final.
+// several goroutines in turn. Any error is final.
 func (s *rangeReader) WriteTo(w io.Writer) (total int64, err error) {
 	if s.err != nil {
 		return 0, s.ended()
@@ -98,13 +88,6 @@ func (s *rangeReader) WriteTo(w io.Writer) (total int64, err error) {
 	}
 	if len(s.cur) > 0 {
 		s.err = write()
-	}
-	if l, ok := w.(Lender); ok && s.skip == 0 && s.crew.free == nil { // nothing has been read
-		first := s.crew.next
-		if s.crew.window > 1 { // a group takes half the memory: who is done with quick ones waits less
-			s.crew.window = min(2*s.crew.window, maxWindow)
-		}
-		s.crew.lend = func(group, size int) []byte { return l.Lend(int64(group-first)*GroupSize, size) }
 	}
 	if s.err == nil {
 		s.err = s.crew.all(func(j *inflateJob) error {

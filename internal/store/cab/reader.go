@@ -2,7 +2,6 @@ package cab
 
 import (
 	"fmt"
-	"hash/crc32"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -204,11 +203,7 @@ func (r *Reader) check(src io.ReaderAt, buf []byte, i int, from int64) error {
 	if err := readFull(src, buf, r.Body()+from); err != nil {
 		return fmt.Errorf("group %d: %w", i, err)
 	}
-	if got, want := crc32.Checksum(buf, castagnoli), r.l.groups[i].crc; got != want {
-		return fmt.Errorf("%w: group %d at offset %d has CRC32C %08x, expected %08x; fetch another copy",
-			ErrCorrupt, i, r.Body()+from, got, want)
-	}
-	return nil
+	return r.verifyGroup(buf, i)
 }
 
 // deflated turns a packed group, in place, into deflate bytes with the given

@@ -3,28 +3,7 @@ package cab
 import (
 	"fmt"
 	"io"
-	"sort"
 )
-
-// Gzip returns the file as one gzip member, and its length: the stored deflate
-// bytes, nothing is compressed again. Each group is checked before any of its
-// bytes. The caller closes the stream. It must not be used by two goroutines at
-// once.
-func (r *Reader) Gzip() (io.ReadCloser, int64) {
-	return &groupStream{
-		cur:    gzHeader[:],
-		groups: len(r.l.groups),
-		load: func(buf []byte, i int) ([]byte, error) {
-			p, err := r.packed(buf, i)
-			if err != nil {
-				return nil, err
-			}
-			return r.deflated(p, i, r.l.ending(i))
-		},
-		suffix: r.l.gzipTrailer(),
-		left:   r.l.GzipSize - gzHead,
-	}, r.l.GzipSize
-}
 
 // Cabinet returns the file as a cabinet with the given member name, and its
 // length: as it is stored, or with another head before the same groups. Each
@@ -41,27 +20,6 @@ func (r *Reader) Cabinet(name string) (io.ReadCloser, int64, error) {
 		load:   r.packed,
 		left:   info.PackedSize - int64(len(head)),
 	}, info.PackedSize, nil
-}
-
-// CabinetFrom is Cabinet from the byte at off on, without the groups before that one; the
-// length is that of the whole. Errors may also wrap ErrRange or ErrCorrupt, or be those of the
-// file.
-func (r *Reader) CabinetFrom(name string, off int64) (io.ReadCloser, int64, error) {
-	c, size, err := r.Cabinet(name)
-	if err != nil {
-		return nil, 0, err
-	}
-	if off < 0 || off >= size {
-		return nil, 0, fmt.Errorf("offset %d in a CAB file of %d bytes: %w", off, size, ErrRange)
-	}
-	s := c.(*groupStream)
-	if body := off - int64(len(s.cur)); body >= 0 {
-		s.next = sort.Search(s.groups, func(i int) bool { return r.l.groups[i].off > body }) - 1
-		before := r.l.groups[s.next].off
-		s.cur, s.left, off = nil, s.left-before, body-before
-	}
-	_, err = io.CopyN(io.Discard, s, off)
-	return s, size, err
 }
 
 // Rehead returns the bytes that have to come before Body to make a cabinet with

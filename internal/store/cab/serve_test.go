@@ -98,52 +98,6 @@ func TestCabinetRehead(t *testing.T) {
 	}
 }
 
-// A part of a cabinet is that of the whole, and takes no more reading than the groups it is in.
-func TestCabinetFrom(t *testing.T) {
-	data := mixed(5*cab.GroupSize+5, 1)
-	f, _ := pack(t, containers[0], cab.Options{Name: "test.pdb"}, data, len(data))
-	reads := &countingReader{ReaderAt: f}
-	r, err := cab.Open(reads, int64(len(f.b)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"test.pdb", "a"} {
-		s, size, err := r.Cabinet(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		whole := readAll(t, s, size)
-		head := size - int64(len(f.b)) + r.Body()
-		offs := []int64{0, 1, head - 1, head, head + 1, size - 1}
-		for off := int64(100); off < size; off += size / 50 {
-			offs = append(offs, off)
-		}
-		for _, off := range offs {
-			s, _, err := r.CabinetFrom(name, off)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := readAll(t, s, size-off); !bytes.Equal(got, whole[off:]) {
-				t.Errorf("%q from %d on differs from the whole", name, off)
-			}
-		}
-		before := reads.reads.Load()
-		s, _, err = r.CabinetFrom(name, size-1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		readAll(t, s, 1)
-		if n := reads.reads.Load() - before; n > 1 {
-			t.Errorf("the last byte took %d reads, want 1", n)
-		}
-		for _, off := range []int64{-1, size} {
-			if _, _, err := r.CabinetFrom(name, off); !errors.Is(err, cab.ErrRange) {
-				t.Errorf("CabinetFrom %d of %d = %v, want ErrRange", off, size, err)
-			}
-		}
-	}
-}
-
 func TestNoCabinetAboveTheLimit(t *testing.T) {
 	f, _ := pack(t, containers[1], cab.Options{}, records(1000, 1), 1000)
 	r := mustOpen(t, f)

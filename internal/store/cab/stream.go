@@ -6,15 +6,14 @@ import (
 	"slices"
 )
 
-// groupStream is a prefix, the packed groups in some form, and a suffix.
+// groupStream is a prefix, and the packed groups in some form.
 type groupStream struct {
 	cur    []byte // not yet returned; starts as the prefix
 	groups int
 	next   int
 	load   func(buf []byte, i int) ([]byte, error)
 	buf    *[]byte // from groupBuffers
-	suffix []byte
-	left   int64 // bytes of the promised length beyond cur
+	left   int64   // bytes of the promised length beyond cur
 	err    error
 }
 
@@ -60,9 +59,7 @@ func (s *groupStream) fill() error {
 				*s.buf = slices.Grow((*s.buf)[:0], groupRoom)
 			}
 			s.cur, s.err = s.load(*s.buf, s.next)
-			if s.next++; s.next == s.groups && s.err == nil {
-				s.cur = append(s.cur, s.suffix...) // so that the suffix needs no packet of its own
-			}
+			s.next++
 		default:
 			s.err = io.EOF
 		}

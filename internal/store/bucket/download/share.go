@@ -9,23 +9,23 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
-	"symkeep/internal/sys/lru"
 )
 
-// BlockSize is the unit of a shared download, in bytes.
-const BlockSize = 1 << 20
+// blockSize is the unit of a shared download, in bytes.
+const blockSize = 1 << 20
 
 const (
-	recentBlocks = 8 // in memory, for each object
-	idleStreams  = 8 // for each object
+	recentBlocks = 16 // in memory, for all objects together
+	idleStreams  = 8  // for each object
 )
 
-// maxGap is the number of blocks that a stream reads through, because the workers of a cab.Reader ask for neighbours in any order.
+// maxGap is the number of blocks that a stream reads through, because readers ask for neighbours in any order.
 const maxGap = 4
 
 // Objects are the objects that readers on this node have open. They are safe for concurrent use.
 type Objects struct {
-	store *blobstore.Store
+	store  *blobstore.Store
+	recent recent
 
 	mu       sync.Mutex
 	joinable map[catalog.Digest]*Object
@@ -45,9 +45,9 @@ type Object struct {
 	ctx    context.Context // ends with the last reader, or with a purge
 	cancel context.CancelFunc
 	spool  spool
+	recent *recent
 
 	mu      sync.Mutex
-	recent  lru.Map[int64, []byte]
 	cursors []*cursor // the latest use comes last
 }
 
@@ -74,7 +74,7 @@ func (s *Objects) Join(ctx context.Context, src Source) *Object {
 	defer s.mu.Unlock()
 	o := s.joinable[row.Digest]
 	if o == nil || o.src.Row.ObjectKey() != row.ObjectKey() {
-		o = &Object{src: src, spool: spool{store: s.store, size: row.Packed.Size, off: row.Packed.Size <= recentBlocks*BlockSize}}
+		o = &Object{src: src, recent: &s.recent, spool: spool{store: s.store, size: row.Packed.Size, off: row.Packed.Size <= blockSize}}
 		o.ctx, o.cancel = context.WithCancel(context.Background())
 		s.joinable[row.Digest] = o
 	}
@@ -122,9 +122,22 @@ func (s *Objects) Erase(retired func(catalog.Digest) bool) {
 	}
 }
 
-// ReadBlock fills buf with a block. If ctx ends, the download continues for the other readers.
-func (o *Object) ReadBlock(ctx context.Context, no int64, buf []byte) error {
-	for !o.spool.read(no, buf) {
+// Fill fills p with the bytes from off on, which must exist. If ctx ends, the download continues for the other readers.
+func (o *Object) Fill(ctx context.Context, p []byte, off int64) error {
+	for len(p) > 0 {
+		skip := off % blockSize
+		n := min(int64(len(p)), blockSize-skip)
+		if err := o.readBlock(ctx, off/blockSize, skip, p[:n]); err != nil {
+			return err
+		}
+		p, off = p[n:], off+n
+	}
+	return nil
+}
+
+// readBlock fills buf with the bytes of a block that follow the first skip bytes.
+func (o *Object) readBlock(ctx context.Context, no, skip int64, buf []byte) error {
+	for !o.spool.read(no, skip, buf) {
 		data, loading := o.request(no)
 		o.closeIdle(idleStreams)
 		if data == nil {
@@ -141,7 +154,7 @@ func (o *Object) ReadBlock(ctx context.Context, no int64, buf []byte) error {
 			}
 			data = loading.data
 		}
-		copy(buf, data)
+		copy(buf, data[skip:])
 		break
 	}
 	return nil
@@ -152,7 +165,7 @@ func (o *Object) ReadBlock(ctx context.Context, no int64, buf []byte) error {
 func (o *Object) request(no int64) ([]byte, *block) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if data, ok := o.recent.Get(no); ok {
+	if data := o.recent.get(o, no); data != nil {
 		return data, nil
 	}
 	var c *cursor
@@ -163,7 +176,7 @@ func (o *Object) request(no int64) ([]byte, *block) {
 		}
 	}
 	if c == nil {
-		c = &cursor{stream: o.src.Stream(o.ctx, no*BlockSize), next: no}
+		c = &cursor{stream: o.src.Stream(o.ctx, no*blockSize), next: no}
 	}
 	o.remove(c)
 	o.cursors = append(o.cursors, c)
@@ -177,7 +190,7 @@ func (o *Object) request(no int64) ([]byte, *block) {
 // load downloads a cursor's next block into memory and the spool, and wakes its readers. After an error, it discards the cursor.
 func (o *Object) load(c *cursor, b *block) {
 	defer close(b.done)
-	b.data = make([]byte, min(BlockSize, o.src.Row.Packed.Size-b.no*BlockSize))
+	b.data = make([]byte, min(blockSize, o.src.Row.Packed.Size-b.no*blockSize))
 	_, b.err = io.ReadFull(c.stream, b.data)
 	if b.err == nil {
 		o.spool.write(b.no, b.data)
@@ -185,8 +198,7 @@ func (o *Object) load(c *cursor, b *block) {
 	o.mu.Lock()
 	good := b.err == nil && o.ctx.Err() == nil
 	if good {
-		o.recent.Put(b.no, b.data, 1)
-		o.recent.Trim(recentBlocks)
+		o.recent.put(o, b.no, b.data)
 		c.next, c.loading = b.no+1, nil
 	} else {
 		o.remove(c)
@@ -223,5 +235,5 @@ func (o *Object) close() {
 	o.spool.close()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.recent.Trim(0)
+	o.recent.forget(o)
 }

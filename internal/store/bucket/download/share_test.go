@@ -27,8 +27,8 @@ func (b countedBody) Close() error {
 
 // TestRandomReaders reads blocks in any order through a peer whose connections break, with and without a temporary file.
 func TestRandomReaders(t *testing.T) {
-	const blocks = 2 * recentBlocks
-	data := make([]byte, blocks*BlockSize-100)
+	const blocks = recentBlocks + 4
+	data := make([]byte, blocks*blockSize-100)
 	rand.NewChaCha8([32]byte{}).Read(data)
 	store, err := blobstore.Open(blobstore.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -58,9 +58,10 @@ func TestRandomReaders(t *testing.T) {
 					defer cancel()
 					o := objects.Join(ctx, src)
 					for _, no := range rand.New(rand.NewPCG(seed, 0)).Perm(blocks) {
-						want := data[no*BlockSize : min((no+1)*BlockSize, len(data))]
+						off := no*blockSize + int(seed)*1000
+						want := data[off:min(off+blockSize, len(data))]
 						got := make([]byte, len(want))
-						if err := o.ReadBlock(ctx, int64(no), got); err != nil || !bytes.Equal(got, want) {
+						if err := o.Fill(ctx, got, int64(off)); err != nil || !bytes.Equal(got, want) {
 							t.Errorf("reader %d got other bytes for block %d, and the error %v", seed, no, err)
 						}
 					}

@@ -41,15 +41,15 @@ func (s *spool) write(no int64, data []byte) {
 	s.end += int64(len(data))
 }
 
-// read fills buf with a block, and reports whether it was stored and could be read.
-func (s *spool) read(no int64, buf []byte) bool {
+// read fills buf with the bytes of a block after the first skip, and reports whether it was stored and could be read.
+func (s *spool) read(no, skip int64, buf []byte) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	offset, has := s.offsets[no]
 	if !has {
 		return false
 	}
-	n, _ := s.file.ReadAt(buf, offset)
+	n, _ := s.file.ReadAt(buf, offset+skip)
 	return n == len(buf)
 }
 

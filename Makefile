@@ -24,6 +24,7 @@ PARTS    ?=
 BASE     ?=
 RELEASED ?= 97f28d6c
 PAIRS    ?= 17
+SCALE    ?= 100
 FAMILY   ?=
 PREFIX   ?= /usr/local
 SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
@@ -31,8 +32,6 @@ SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
 .PHONY: help build install dist cross needs needs-full test test-full test-release lint fuzz corpus mutate sweep bench microbench peers torture demo clean
 
 NEEDS := race cab archives debuggers clients smb mail curl node net lb monitoring browser truth installers
-comma := ,
-BENCH_PARTS := $(subst $(comma), ,$(PARTS))
 
 help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -111,39 +110,8 @@ sweep: build ## validate all binaries on this machine and in some npm packages, 
 	@scripts/need.sh debuggers node truth sweep
 	SYMKEEP_BIN=$(CURDIR)/$(BIN) nice -n 10 go test -tags sweep -count 1 -timeout 1h -v -run TestSweep ./e2e
 
-# build-base builds a commit as tmp/symkeep-base.
-define build-base
-rm -rf tmp/bench-base && mkdir -p tmp/bench-base
-set -o pipefail; git archive '$(1)' | tar -x -C tmp/bench-base
-cd tmp/bench-base && $(BUILD) -o ../symkeep-base ./cmd/symkeep
-rm -rf tmp/bench-base
-endef
-
 bench: build ## benchmark against other tools: make bench PARTS=serve,stacks; or against a commit: make bench BASE=HEAD
-ifneq ($(BASE),)
-	@scripts/need.sh debuggers
-	$(call build-base,$(BASE))
-	go build -o tmp/bench-run ./e2e/bench
-	$(CURDIR)/tmp/bench-run -bin $(BIN) -base tmp/symkeep-base -pairs $(PAIRS) -parts '$(PARTS)'
-else
-	@scripts/need.sh bench $(if $(if $(PARTS),$(filter symbolicate,$(BENCH_PARTS)),all),debuggers samply) \
-	  $(if $(filter crashes,$(BENCH_PARTS)),debuggers clients compilers node) \
-	  $(if $(if $(PARTS),$(filter groups,$(BENCH_PARTS)),all),debuggers clients compilers stacktexts wine causes planted) \
-	  $(if $(if $(PARTS),$(filter bucket%,$(BENCH_PARTS)),all),node buckets) \
-	  $(if $(if $(PARTS),$(filter stacks,$(BENCH_PARTS)),all),debuggers clients compilers m32 arm64 wine node truth)
-ifneq ($(if $(PARTS),$(filter push nightly farm,$(BENCH_PARTS)),all),)
-	@scripts/need.sh debuggers node truth
-	$(call build-base,$(RELEASED))
-endif
-ifneq ($(BENCH_PARTS),failover)
-	go build -o tmp/bench-run ./e2e/bench
-	$(CURDIR)/tmp/bench-run -bin $(CURDIR)/$(BIN) -parts '$(filter-out failover,$(BENCH_PARTS))' -seed $(SEED)
-endif
-ifneq ($(if $(PARTS),$(filter failover,$(BENCH_PARTS)),all),)
-	SYMKEEP_E2E_LONG=1 SYMKEEP_BIN=$(CURDIR)/$(BIN) \
-	  go test -tags slow -count 1 -parallel 1 -timeout 2h -v ./e2e -run 'Test(Failover|NodeLoss|WipedFollower)$$'
-endif
-endif
+	@BIN=$(CURDIR)/$(BIN) PARTS='$(PARTS)' BASE='$(BASE)' PAIRS=$(PAIRS) RELEASED=$(RELEASED) SEED=$(SEED) SCALE=$(SCALE) scripts/bench.sh
 
 microbench: ## run the Go benchmarks of individual packages
 	go test -run '^$$' -bench . -benchtime 1s ./internal/store/cab ./internal/symid ./raftfsm ./replication

@@ -16,6 +16,7 @@ type link struct {
 	rate      int // bytes per second to the server, of all connections together; 0 is unlimited
 
 	sent atomic.Int64 // bytes to the server
+	near atomic.Bool  // suspends the latency
 
 	mu   sync.Mutex
 	free time.Time // when the bytes so far have left
@@ -43,13 +44,20 @@ func (l *link) during(addr string, work func(url string) error) error {
 // relay proxies client to addr with the link's latency. Only the client's uploads are rate-limited.
 func (l *link) relay(client net.Conn, addr string) {
 	defer client.Close()
-	time.Sleep(l.roundTrip)
+	time.Sleep(l.latency())
 	server, err := net.Dial("tcp", addr)
 	if err != nil {
 		return
 	}
 	go l.carry(server, client, l.pace)
 	l.carry(client, server, func(int) {})
+}
+
+func (l *link) latency() time.Duration {
+	if l.near.Load() {
+		return 0
+	}
+	return l.roundTrip
 }
 
 // carry copies one direction, and then closes its receiver.
@@ -68,7 +76,7 @@ func (l *link) carry(to, from net.Conn, pace func(bytes int)) {
 				return
 			}
 			pace(n)
-			queue <- piece{time.Now().Add(l.roundTrip / 2), data[:n]}
+			queue <- piece{time.Now().Add(l.latency() / 2), data[:n]}
 		}
 	}()
 	for p := range queue {

@@ -44,6 +44,9 @@ type config struct {
 
 	released string // the build that the push, nightly and farm parts compare with
 
+	studioBase string // the build that the studio part compares with
+	scale      int    // percent of the full size of its files
+
 	pushes int // measured in each series of the nightly part
 	builds int // stored before the nightly part measures lookups
 
@@ -65,7 +68,7 @@ var parts = []part{
 	{"serve", serve}, {"first", firstDownloads}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
-	{"nightly", nightly}, {"farm", farm},
+	{"nightly", nightly}, {"farm", farm}, {"studio", studio},
 }
 
 func partNames() (names []string) {
@@ -94,9 +97,12 @@ func main() {
 	flag.StringVar(&cfg.parts, "parts", "", strings.Join(partNames(), ",")+"; empty: all")
 	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
 	flag.StringVar(&cfg.released, "released", "tmp/symkeep-base", "the build that the part push compares with")
+	flag.StringVar(&cfg.studioBase, "studio-base", "tmp/symkeep-studio-base", "the build that the studio part compares with")
+	flag.IntVar(&cfg.scale, "scale", 100, "size of the studio part's files, in percent")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+
 		"or one step of the part push: first, slow, pdb, tree or far; or of the part nightly: sources, binaries or lookups; "+
+		"or of the studio part: pdb, gateway or cached; "+
 		"or steps of the years part: push, lookups, snapshot, backup, retention, join; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")

@@ -21,6 +21,7 @@ type node struct {
 	cfg    config
 	dir    string
 	addr   string // host:port of the public address
+	peer   string
 	gossip string
 	flags  []string
 }
@@ -45,7 +46,7 @@ func newNode(cfg config, name, join string, flags ...string) (*node, error) {
 		}
 		addrs[i] = fmt.Sprintf("127.0.0.1:%d", port)
 	}
-	n.addr, n.gossip = addrs[0], addrs[2]
+	n.addr, n.peer, n.gossip = addrs[0], addrs[1], addrs[2]
 	n.flags = append([]string{"node", "--name", name, "--data-dir", filepath.Join(n.dir, "data"),
 		"--http-addr", addrs[0], "--peer-addr", addrs[1], "--gossip-addr", addrs[2]}, flags...)
 	if join != "" {

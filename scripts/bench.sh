@@ -1,0 +1,73 @@
+#!/bin/sh
+# bench.sh installs and builds what the benchmarks need, and runs them. `make bench` calls it with these variables:
+#
+#   BIN       the binary to measure
+#   PARTS     the parts to run, separated by commas or spaces; empty for all
+#   BASE      a commit to compare with in PAIRS repetitions, instead of running the parts
+#   RELEASED  the commit that the push, nightly and farm parts compare with
+#   SEED      for the programs that the stacks part generates
+#   SCALE     the size of the studio part's files, in percent
+set -eu
+cd "$(dirname "$0")/.."
+studio_base=3a8b2085 # the targets of the studio part refer to this commit
+parts=$(echo "$PARTS" | tr , ' ')
+
+# runs PART... succeeds if one of its arguments is going to run.
+runs() {
+	[ -n "$parts" ] || return 0
+	for part in $parts; do
+		for name; do
+			[ "$part" != "$name" ] || return 0
+		done
+	done
+	return 1
+}
+
+# build_commit COMMIT FILE builds symkeep from another commit.
+build_commit() {
+	rm -rf tmp/bench-base
+	mkdir -p tmp/bench-base
+	git archive -o tmp/bench-base/source.tar "$1"
+	(cd tmp/bench-base && tar -xf source.tar && go build -ldflags '-s -w' -o symkeep ./cmd/symkeep)
+	mv tmp/bench-base/symkeep "$2"
+	rm -rf tmp/bench-base
+}
+
+run_bench() {
+	go build -o tmp/bench-run ./e2e/bench
+	"$PWD/tmp/bench-run" -bin "$BIN" "$@"
+}
+
+if [ -n "$BASE" ]; then
+	scripts/need.sh debuggers
+	build_commit "$BASE" tmp/symkeep-base
+	run_bench -base tmp/symkeep-base -pairs "$PAIRS" -parts "$PARTS"
+	exit
+fi
+
+needs=bench
+if runs symbolicate; then needs="$needs debuggers samply"; fi
+if runs crashes; then needs="$needs debuggers clients compilers node"; fi
+if runs groups; then needs="$needs debuggers clients compilers stacktexts wine causes planted"; fi
+if runs bucket bucket-memory; then needs="$needs node buckets"; fi
+if runs stacks; then needs="$needs debuggers clients compilers m32 arm64 wine node truth"; fi
+if runs push nightly farm; then needs="$needs debuggers node truth"; fi
+if runs studio; then needs="$needs debuggers compilers"; fi
+# shellcheck disable=SC2086 # needs is a list
+scripts/need.sh $needs
+
+if runs push nightly farm; then build_commit "$RELEASED" tmp/symkeep-base; fi
+if runs studio; then build_commit "$studio_base" tmp/symkeep-studio-base; fi
+
+# The failover part is a Go test, and e2e/bench has all others.
+others=
+for part in $parts; do
+	[ "$part" = failover ] || others=${others:+$others,}$part
+done
+if [ -z "$parts" ] || [ -n "$others" ]; then
+	run_bench -parts "$others" -seed "$SEED" -scale "$SCALE"
+fi
+if runs failover; then
+	SYMKEEP_E2E_LONG=1 SYMKEEP_BIN=$BIN \
+		go test -tags slow -count 1 -parallel 1 -timeout 2h -v ./e2e -run 'Test(Failover|NodeLoss|WipedFollower)$'
+fi

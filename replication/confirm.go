@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ const MaxHave = 4096
 
 // askFor is the patience with a peer's short answer.
 const askFor = 5 * time.Second
+
+// stragglerWait is how long a survey waits for the remaining members once enough replicas are confirmed.
+const stragglerWait = 250 * time.Millisecond
 
 // maxSpread bounds the blobs that one Confirm has copies made of at the same time.
 const maxSpread = 16
@@ -73,8 +77,8 @@ type holdings struct {
 }
 
 func (r *Replicator) confirmPart(ctx context.Context, digests []catalog.Digest) ([]catalog.Receipt, error) {
-	h := r.survey(ctx, digests)
 	want := r.quorum()
+	h := r.surveyUntil(ctx, digests, want)
 	receipts := make([]*catalog.Receipt, len(digests))
 	failed := make([]error, len(digests))
 	var g errgroup.Group
@@ -136,12 +140,20 @@ func (r *Replicator) quorum() int {
 
 // survey asks every member at the same time.
 func (r *Replicator) survey(ctx context.Context, digests []catalog.Digest) *holdings {
+	return r.surveyUntil(ctx, digests, math.MaxInt)
+}
+
+// surveyUntil is survey, but once want members hold each blob, it gives up on the others after stragglerWait. So a hung member
+// doesn't delay a push that doesn't need it.
+func (r *Replicator) surveyUntil(ctx context.Context, digests []catalog.Digest, want int) *holdings {
 	h := &holdings{copies: make([]map[catalog.Packed][]catalog.NodeID, len(digests))}
 	for i := range h.copies {
 		h.copies[i] = make(map[catalog.Packed][]catalog.NodeID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
+	established := r.establishedForms(digests)
+	var giveUp *time.Timer // guarded by h.mu
 	var g errgroup.Group
 	g.SetLimit(16)
 	for _, m := range r.members() {
@@ -158,11 +170,42 @@ func (r *Replicator) survey(ctx context.Context, digests []catalog.Digest) *hold
 					h.copies[i][*p] = append(h.copies[i][*p], m)
 				}
 			}
+			if giveUp == nil && h.suffice(established, want) {
+				giveUp = time.AfterFunc(stragglerWait, cancel)
+			}
 			return nil
 		})
 	}
 	g.Wait()
+	if giveUp != nil {
+		giveUp.Stop()
+	}
 	return h
+}
+
+// establishedForms returns the packed form that the catalog requires for each blob, or the zero value if any form will do.
+func (r *Replicator) establishedForms(digests []catalog.Digest) []catalog.Packed {
+	forms := make([]catalog.Packed, len(digests))
+	for i, d := range digests {
+		if row, err := r.cfg.Catalog.Blob(d); err == nil && settled(row) {
+			forms[i] = row.Packed
+		}
+	}
+	return forms
+}
+
+// suffice reports whether want members hold each blob in a form that choose would accept. The caller holds h.mu.
+func (h *holdings) suffice(established []catalog.Packed, want int) bool {
+	for i, copies := range h.copies {
+		form := established[i]
+		if form == (catalog.Packed{}) && len(copies) > 0 {
+			form = preferred(copies, want)
+		}
+		if len(copies[form]) < want {
+			return false
+		}
+	}
+	return true
 }
 
 func (r *Replicator) have(ctx context.Context, node catalog.NodeID, digests []catalog.Digest) ([]*catalog.Packed, error) {

@@ -347,6 +347,9 @@ func (q *queue) take(now time.Time, l lane, n int, skip map[catalog.Digest]bool)
 
 // hurry makes up to maxHurry items due now.
 func (q *queue) hurry(now time.Time) error {
+	if q.size().items == 0 { // every gossip event leads here, and even an empty transaction syncs the disk
+		return nil
+	}
 	return q.update(func(t *queueTx) error {
 		var later []item
 		c := t.due.Cursor()

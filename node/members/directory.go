@@ -93,14 +93,7 @@ func (d *Directory) PlannedAbsence(m catalog.Member) time.Duration {
 }
 
 // Gossip returns the information from gossip about a member, and whether gossip has seen it since the start of this node.
-func (d *Directory) Gossip(id catalog.NodeID) (gossip.Peer, bool) {
-	peers := d.gossip.Peers()
-	i := slices.IndexFunc(peers, func(p gossip.Peer) bool { return p.NodeID == id })
-	if i < 0 {
-		return gossip.Peer{}, false
-	}
-	return peers[i], true
-}
+func (d *Directory) Gossip(id catalog.NodeID) (gossip.Peer, bool) { return d.gossip.Peer(id) }
 
 // PeerAddr returns the present peer address of a member in the form of peerapi.AddrOf, so that the node there has to prove its
 // identity if the cluster has a key.

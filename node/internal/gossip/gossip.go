@@ -28,6 +28,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"symkeep/internal/auth/nodeauth"
+	"symkeep/internal/catalog"
 )
 
 // Config of a Gossip.
@@ -219,6 +220,9 @@ func (g *Gossip) Self() Meta { return g.table.selfMeta() }
 // Peers returns every other node ever heard of, sorted by node id: the reachable
 // ones and up to 256 that are gone. Nodes of another cluster are never among them.
 func (g *Gossip) Peers() []Peer { return g.table.peers() }
+
+// Peer returns one element of Peers, without copying the others.
+func (g *Gossip) Peer(id catalog.NodeID) (Peer, bool) { return g.table.peer(id) }
 
 // Changed receives a value after Peers has changed; changes coalesce. There is
 // one channel: give it to one reader.

@@ -86,6 +86,16 @@ func (t *table) peers() []Peer {
 	return ps
 }
 
+func (t *table) peer(id catalog.NodeID) (Peer, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.nodes[id]
+	if p == nil || t.foreign(p.Meta) {
+		return Peer{}, false
+	}
+	return *p, true
+}
+
 // foreign reports whether the node belongs to another cluster.
 func (t *table) foreign(m Meta) bool {
 	return t.self.ClusterID != "" && m.ClusterID != "" && m.ClusterID != t.self.ClusterID

@@ -20,6 +20,7 @@ type Transport struct {
 	peernet.Transport
 
 	confirmed  *confirmations
+	pace       nonvoterPace
 	requests   chan raft.RPC // read by the main loop
 	closing    sync.Once
 	closed     chan struct{}
@@ -36,6 +37,7 @@ func NewTransport(network *raft.NetworkTransport) *Transport {
 
 // Start begins to deliver requests to r, which was created with t.
 func (t *Transport) Start(r *raft.Raft) {
+	t.pace.raft.Store(r)
 	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) { t.answer(rpc, r.CurrentTerm()) })
 	t.forwarding.Go(func() {
 		for {

@@ -28,6 +28,7 @@ func newConfirmations() *confirmations {
 // AppendEntries implements raft.Transport, and records each request that the follower accepts. This covers all heartbeats, because Raft
 // never sends them through a pipeline.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+	t.pace.wait(id, r, t.closed)
 	sent := request{r.Term, t.confirmed.sent.Add(1)}
 	err := t.Transport.AppendEntries(id, target, r, response)
 	if err == nil && response.Success {

@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/fanout"
 	"symkeep/node/members"
 	"symkeep/symhttp"
 	"symkeep/symhttp/peerv1"
@@ -40,16 +41,20 @@ func (n *Node) rolloutRoutes() symhttp.Group {
 // runRepairPriority lets repair run at full speed while no client is using the cluster. Other nodes' clients count too, because repair
 // reads from those nodes.
 func (n *Node) runRepairPriority(ctx context.Context, public *symhttp.Server) error {
-	var lastRequest, peerServed time.Time
+	var lastRequest, peerServed, peersAsked time.Time
 	for sleep.For(ctx, activityPoll) {
 		if public.TakeActivity() {
 			lastRequest = time.Now()
 		}
 		serving := time.Since(lastRequest) < servingFor
 		n.serving.Store(serving)
-		busy := serving || time.Since(peerServed) < servingFor
-		if !busy && n.repl.Repairing() && n.anyPeerServing(ctx) {
-			busy, peerServed = true, time.Now()
+		askEvery := fanout.Interval(activityPoll, n.fsm.MemberCount()-1)
+		busy := serving || time.Since(peerServed) < max(servingFor, askEvery)
+		if !busy && n.repl.Repairing() && time.Since(peersAsked) >= askEvery {
+			peersAsked = time.Now()
+			if busy = n.anyPeerServing(ctx); busy {
+				peerServed = peersAsked
+			}
 		}
 		n.repl.YieldToClients(busy)
 	}

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/fanout"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
 )
@@ -30,6 +31,7 @@ import (
 const (
 	rowPoll        = 5 * time.Second
 	rowPollStart   = time.Second      // while the rows are unconfirmed
+	longestRowPoll = 5 * time.Minute  // while too few members have the newest digest
 	digestEvery    = time.Hour        // how often the leader requests a digest
 	digestRetry    = 20 * time.Second // between two requests of one node; doubled each time, because members skip a request while they compute
 	handOverAfter  = 3 * time.Second  // then a leader with unconfirmed rows hands over leadership
@@ -48,7 +50,10 @@ type rowCheck struct {
 	requested      time.Time     // when this node last requested a digest
 	retry          time.Duration // pause before the next request
 	handled        uint64        // missing or unreadable rows that were noticed before that request
-	unanimousAt    uint64        // newest log index at which all members had the same rows
+	comparedIndex  uint64        // log index of the digest in the last comparison
+	comparedAt     time.Time     // when that comparison ended
+	comparePause   time.Duration // until the same digest is compared again
+	settled        bool          // comparing it again cannot change the result
 	undecidedSince time.Time     // since when the rows of members differ and no majority agrees; zero: there is no such difference
 }
 
@@ -105,7 +110,7 @@ func (n *Node) requestDigest(ctx context.Context) {
 // compareRows compares the newest digest of this node with the digests of the other members.
 func (n *Node) compareRows(ctx context.Context, c *consensus) {
 	digests := n.rowDigests()
-	if len(digests) == 0 || digests[0].Index <= n.rows.unanimousAt {
+	if len(digests) == 0 || !n.rows.comparisonDue(digests[0].Index) {
 		return
 	}
 	servers := c.raft.GetConfiguration().Configuration().Servers // the member table may have lost rows, too
@@ -114,9 +119,7 @@ func (n *Node) compareRows(ctx context.Context, c *consensus) {
 		n.rows.confirmed.Store(true)
 		n.rows.retry = digestRetry
 	}
-	if v.unanimous {
-		n.rows.unanimousAt = digests[0].Index
-	}
+	n.rows.noteComparison(digests[0].Index, v, len(servers)-1)
 	switch {
 	case v.diverged:
 		n.stopDiverged(ctx, v.differs)
@@ -127,6 +130,21 @@ func (n *Node) compareRows(ctx context.Context, c *consensus) {
 	case time.Since(n.rows.undecidedSince) >= undecidedLimit:
 		n.alarms.Set(catalog.AlarmDiverged, v.differs+"; no majority agrees on the correct catalog: save every member's data directory, and restore from a backup")
 	}
+}
+
+// comparisonDue reports whether to compare the digest at a log index now.
+func (r *rowCheck) comparisonDue(index uint64) bool {
+	return index != r.comparedIndex || !r.settled && time.Since(r.comparedAt) >= r.comparePause
+}
+
+// noteComparison plans the next comparison. Members that are down or have just joined may never have this digest, so a node that has
+// no reason to doubt its rows asks less and less often.
+func (r *rowCheck) noteComparison(index uint64, v rowVerdict, peers int) {
+	pause := fanout.Interval(rowPollStart, peers)
+	if inDoubt := !r.confirmed.Load() || v.differs != ""; !inDoubt && index == r.comparedIndex {
+		pause = min(max(2*r.comparePause, rowPoll), longestRowPoll)
+	}
+	r.comparedIndex, r.comparedAt, r.comparePause, r.settled = index, time.Now(), pause, v.settled
 }
 
 // askServers returns the status of each server that answers.
@@ -157,7 +175,7 @@ func (n *Node) rowDigests() (digests []peerapi.CatalogHash) {
 // A rowVerdict is the result of a comparison.
 type rowVerdict struct {
 	confirmed bool   // a majority of the voters has the same rows as this node
-	unanimous bool   // all members have the same rows
+	settled   bool   // the rows are confirmed, and too many members have them for a majority to have others
 	diverged  bool   // a majority of the members has the same rows, and this node has others
 	differs   string // text that names members with other rows; empty if no difference was found
 }
@@ -194,7 +212,8 @@ func compareDigest(own peerapi.CatalogHash, self catalog.NodeID, servers []raft.
 			others[digest] = append(others[digest], answers[id].Name)
 		}
 	}
-	v.confirmed, v.unanimous = sameVoters > voters/2, same == len(servers)
+	v.confirmed = sameVoters > voters/2
+	v.settled = v.confirmed && 2*same >= len(servers)
 	for _, names := range others {
 		if !v.diverged {
 			v.diverged = len(names) > len(servers)/2

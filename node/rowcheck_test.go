@@ -194,7 +194,7 @@ func TestCompareDigests(t *testing.T) {
 	} {
 		answers := map[catalog.NodeID]peerapi.Status{"other": {Name: "other", Contents: tt.others}}
 		v := compareDigests(own, "self", servers, answers)
-		if v.confirmed != tt.confirmed || (v.differs != "") != tt.differs || v.unanimous != (tt.name == "the newest is the same") {
+		if v.confirmed != tt.confirmed || (v.differs != "") != tt.differs || v.settled != (tt.name == "the newest is the same") {
 			t.Errorf("%s: %+v, want confirmed %t, a difference %t", tt.name, v, tt.confirmed, tt.differs)
 		}
 	}
@@ -300,17 +300,17 @@ func TestCompareDigest(t *testing.T) {
 			digests []peerapi.CatalogHash // digests of the other members
 			want    rowVerdict            // differs has a part of the expected text
 		}{
-			{"alone", voter, nil, nil, rowVerdict{confirmed: true, unanimous: true}},
-			{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, own}, rowVerdict{confirmed: true, unanimous: true}},
-			{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true}},
+			{"alone", voter, nil, nil, rowVerdict{confirmed: true, settled: true}},
+			{"all agree", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, own}, rowVerdict{confirmed: true, settled: true}},
+			{"one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, {}}, rowVerdict{confirmed: true, settled: true}},
 			{"both are behind", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{older, older}, rowVerdict{}},
 			{"rolling hashes", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{rolling, rolling}, rowVerdict{}},
-			{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, differs: "differs from the catalog on b (1 of 3 members)"}},
+			{"one differs", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{own, other}, rowVerdict{confirmed: true, settled: true, differs: "differs from the catalog on b (1 of 3 members)"}},
 			{"one differs, one is silent", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, {}}, rowVerdict{differs: "differs from the catalog on a (1 of 3 members)"}},
 			{"two differ", voter, []raft.ServerSuffrage{voter, voter}, []peerapi.CatalogHash{other, other}, rowVerdict{diverged: true, differs: "at log index 2000, this node's catalog differs from the catalog on a, b (2 of 3 members)"}},
 			{"two of five differ", voter, []raft.ServerSuffrage{voter, voter, voter, voter}, []peerapi.CatalogHash{other, other, {}, {}}, rowVerdict{differs: "(2 of 5 members)"}},
 			{"a majority of the voters agrees", voter, []raft.ServerSuffrage{voter, voter, nonvoter, nonvoter}, []peerapi.CatalogHash{own, {}, {}, {}}, rowVerdict{confirmed: true}},
-			{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, unanimous: true}},
+			{"a non-voter and the only voter agree", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{own}, rowVerdict{confirmed: true, settled: true}},
 			{"a non-voter and the only voter differ", nonvoter, []raft.ServerSuffrage{voter}, []peerapi.CatalogHash{other}, rowVerdict{differs: "(1 of 2 members)"}},
 			{"non-voters agree", nonvoter, []raft.ServerSuffrage{voter, nonvoter}, []peerapi.CatalogHash{{}, own}, rowVerdict{}},
 		} {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +16,7 @@ import (
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/fanout"
 	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/raftfsm"
@@ -24,6 +26,7 @@ const (
 	memberPoll    = 500 * time.Millisecond // between two checks of the membership
 	refusedPoll   = time.Second            // between two attempts to join after a refusal, because its cause may disappear
 	configTimeout = 10 * time.Second       // for one change of the Raft configuration
+	maxContacts   = 2                      // members that get a join request in one attempt
 )
 
 // Run makes this node a member, and updates its row in the member table when its addresses change, until ctx ends.
@@ -75,10 +78,7 @@ func (s *Service) requestMembership(ctx context.Context) error {
 	asker := s.peers.Fresh()
 	defer asker.Close()
 	var errs []error
-	for _, p := range s.gossip.Peers() {
-		if p.Joiner() || p.State != gossip.Alive {
-			continue
-		}
+	for _, p := range s.contacts() {
 		r, err := asker.Join(ctx, peerapi.AddrOf(p.NodeID, p.PeerAddr), peerapi.JoinRequest{Member: s.Self(), Fresh: s.cfg.ClusterID() == "", Feature: raftfsm.MaxFeature, Keys: true})
 		if err != nil {
 			errs = append(errs, fmt.Errorf("member %s: %w", p.Name, err))
@@ -100,6 +100,12 @@ func (s *Service) requestMembership(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// contacts returns the members to send a join request to. They all forward it to the leader, so a few are enough.
+func (s *Service) contacts() []gossip.Peer {
+	running := slices.DeleteFunc(s.gossip.Peers(), func(p gossip.Peer) bool { return p.Joiner() || p.State != gossip.Alive })
+	return fanout.Sample(running, maxContacts)
+}
+
 // removedAfter is how long this node knows no leader before it asks whether it is still a member. The cluster does not
 // notify a node that it removes.
 const removedAfter = 4 * leader.HeartbeatTimeout
@@ -111,10 +117,7 @@ func (s *Service) checkStillMember(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, configTimeout)
 	defer cancel()
-	for _, p := range s.gossip.Peers() {
-		if p.Joiner() || p.State != gossip.Alive {
-			continue
-		}
+	for _, p := range s.contacts() {
 		_, err := s.peers.Join(ctx, peerapi.AddrOf(p.NodeID, p.PeerAddr), peerapi.JoinRequest{Member: s.Self(), Feature: raftfsm.MaxFeature, Keys: true})
 		if errors.Is(err, catalog.ErrConflict) {
 			return fmt.Errorf("member %s: %w", p.Name, err)

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,14 +10,25 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/node/internal/fanout"
 	"symkeep/node/members"
 	"symkeep/node/membership"
 )
 
-// reachTimeout is how long a peer may take to try its connections.
-const reachTimeout = 15 * time.Second
+// A peer opens several new connections to check this node, so the probe asks few peers at a time, and rarely asks one again.
+const (
+	reachTimeout  = 15 * time.Second // for a peer to try its connections
+	reachParallel = 4
+	reachValidFor = 5 * time.Minute
+)
 
 const reachAdvice = "if this persists, check --advertise and the firewall"
+
+// A reach records that a peer has connected to this node.
+type reach struct {
+	announced peerapi.ReachRequest
+	at        time.Time
+}
 
 // findResponding divides the other members by whether they respond to this node.
 func (p *Probe) findResponding(ctx context.Context) (responding, silent []catalog.Member) {
@@ -38,14 +50,66 @@ func (p *Probe) checkPeers(ctx context.Context, responding, silent []catalog.Mem
 	if len(responding) == 0 && len(silent) > 0 && !p.cfg.Leader.Leads() {
 		return errors.New("no other member is responding")
 	}
+	if err := p.checkConnections(ctx, responding, silent); err != nil {
+		return fmt.Errorf("%w; %s", err, reachAdvice)
+	}
+	return nil
+}
+
+func (p *Probe) checkConnections(ctx context.Context, responding, silent []catalog.Member) error {
+	for _, m := range responding {
+		if !p.cfg.Members.Alive(m.ID) { // its blobs would count as lost
+			return fmt.Errorf("%s is responding, but gossip still reports it as dead", m.Name)
+		}
+	}
+	for _, m := range silent {
+		delete(p.reachedBy, m.ID)
+	}
+	announced := peerapi.ReachRequest{Node: p.cfg.Self, PeerAddr: p.cfg.Gossip.Self().PeerAddr, GossipAddr: p.cfg.Gossip.Addr()}
+	hasReached := func(m catalog.Member) bool {
+		last := p.reachedBy[m.ID]
+		return last.announced == announced && time.Since(last.at) < reachValidFor
+	}
+	ask := func(ctx context.Context, m catalog.Member) (struct{}, error) {
+		return struct{}{}, p.checkPeer(ctx, m, announced)
+	}
+	for some := range slices.Chunk(slices.DeleteFunc(slices.Clone(responding), hasReached), reachParallel) {
+		var failure error
+		for a := range members.Ask(ctx, some, ask) {
+			if a.Err == nil {
+				p.reachedBy[a.Member.ID] = reach{announced, time.Now()}
+			}
+			failure = cmp.Or(failure, a.Err)
+		}
+		if failure != nil {
+			return failure
+		}
+	}
+	return p.checkSilent(ctx, fanout.Sample(responding, reachParallel), silent)
+}
+
+// checkSilent returns an error if one of the witnesses can reach a member that doesn't respond to this node.
+func (p *Probe) checkSilent(ctx context.Context, witnesses, silent []catalog.Member) error {
+	if len(silent) == 0 {
+		return nil
+	}
+	var targets []catalog.NodeID
+	for _, m := range silent {
+		targets = append(targets, m.ID)
+	}
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
-	ask := func(ctx context.Context, m catalog.Member) (struct{}, error) {
-		return struct{}{}, p.checkPeer(ctx, m, silent)
+	ask := func(ctx context.Context, m catalog.Member) (peerapi.Check, error) {
+		return p.cfg.Peers.Check(ctx, p.cfg.Members.AddrOf(m), targets)
 	}
-	for a := range members.Ask(ctx, responding, ask) {
+	for a := range members.Ask(ctx, witnesses, ask) {
 		if a.Err != nil {
-			return fmt.Errorf("%w; %s", a.Err, reachAdvice)
+			return fmt.Errorf("%s did not check its connections: %v", a.Member.Name, a.Err)
+		}
+		for _, m := range silent {
+			if a.Value.ReachError(peerapi.PortPeer, m.ID) == nil {
+				return fmt.Errorf("this node cannot reach %s, although %s can", m.Name, a.Member.Name)
+			}
 		}
 	}
 	return nil
@@ -53,19 +117,16 @@ func (p *Probe) checkPeers(ctx context.Context, responding, silent []catalog.Mem
 
 // checkPeer has one member connect to this node, both at the addresses that this node announces and at those that the member knows.
 // They differ until the member has learned of a change.
-func (p *Probe) checkPeer(ctx context.Context, peer catalog.Member, silent []catalog.Member) error {
+func (p *Probe) checkPeer(ctx context.Context, peer catalog.Member, announced peerapi.ReachRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
 	addr := p.cfg.Members.AddrOf(peer)
-	announced := peerapi.ReachRequest{Node: p.cfg.Self, PeerAddr: p.cfg.Gossip.Self().PeerAddr, GossipAddr: p.cfg.Gossip.Addr()}
 	err := p.cfg.Peers.Reach(ctx, addr, announced)
 	if olderVersion := errors.Is(err, catalog.ErrNotFound); err != nil && !olderVersion {
 		return fmt.Errorf("%s cannot reach this node: %v", peer.Name, err)
 	}
 
-	targets := []catalog.NodeID{p.cfg.Self}
-	for _, m := range silent {
-		targets = append(targets, m.ID)
-	}
-	check, err := p.cfg.Peers.Check(ctx, addr, targets)
+	check, err := p.cfg.Peers.Check(ctx, addr, []catalog.NodeID{p.cfg.Self})
 	if err != nil {
 		return fmt.Errorf("%s did not check its connections: %v", peer.Name, err)
 	}
@@ -73,14 +134,6 @@ func (p *Probe) checkPeer(ctx context.Context, peer catalog.Member, silent []cat
 		if err := check.ReachError(port, p.cfg.Self); err != nil {
 			return fmt.Errorf("%s cannot reach this node's %s port: %v", peer.Name, port, err)
 		}
-	}
-	for _, m := range silent {
-		if check.ReachError(peerapi.PortPeer, m.ID) == nil {
-			return fmt.Errorf("this node cannot reach %s, although %s can", m.Name, peer.Name)
-		}
-	}
-	if !p.cfg.Members.Alive(peer.ID) { // its blobs would count as lost
-		return fmt.Errorf("%s is responding, but gossip still reports it as dead", peer.Name)
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/fanout"
 	"symkeep/node/internal/gossip"
 	"symkeep/node/leader"
 	"symkeep/node/members"
@@ -53,11 +54,13 @@ type Probe struct {
 	cfg    Config
 	checks atomic.Pointer[[]health.Check]
 	passed atomic.Bool
+
+	reachedBy map[catalog.NodeID]reach // only Run uses it
 }
 
 // New returns a Probe that fails until Run has seen all checks pass.
 func New(cfg Config) *Probe {
-	p := &Probe{cfg: cfg}
+	p := &Probe{cfg: cfg, reachedBy: map[catalog.NodeID]reach{}}
 	p.checks.Store(&[]health.Check{{Name: "started", Err: errors.New("this node has not checked its peers and replicas yet")}})
 	return p
 }
@@ -73,7 +76,7 @@ func (p *Probe) Run(ctx context.Context) error {
 	started := time.Now()
 	nextLog := started.Add(normalStart)
 	outageSince := started
-	for poll := quickPoll; sleep.For(ctx, poll); {
+	for poll, pause := quickPoll, quickPoll; sleep.For(ctx, pause); pause = fanout.Interval(poll, len(p.cfg.Members.Others())) {
 		essential, further, responding := p.check(ctx)
 		checks := slices.Concat(essential, further)
 		if !slices.ContainsFunc(checks, failed) {

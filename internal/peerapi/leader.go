@@ -21,7 +21,7 @@ func (c *Client) Propose(ctx context.Context, addr string, command []byte) (json
 
 // ReadIndex asks the leader for the log index that a node must have applied before it reads the catalog.
 func (c *Client) ReadIndex(ctx context.Context, addr string) (uint64, error) {
-	out, err := post[ReadIndexResponse](ctx, c.at(addr), "/peer/v1/read-index", nil)
+	out, err := post[ReadIndexResponse](ctx, c.at(addr), "/peer/v1/read-index?node="+string(LeaseHolder(ctx)), nil)
 	return out.Index, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -47,6 +48,7 @@ func (l *Link) ConfirmComplete(ctx context.Context) error {
 
 // readIndex returns a log index. A node that has applied this index has every change that was acknowledged before the call.
 func (l *Link) readIndex(ctx context.Context) (index uint64, err error) {
+	ctx = peerapi.WithLeaseHolder(ctx, l.cfg.Self)
 	err = l.AskOnce(ctx, forwardTimeout, func() (err error) {
 		index, err = l.confirmedIndex(ctx)
 		return err
@@ -64,6 +66,7 @@ func (l *Link) confirmedIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+	l.recordLease(ctx)
 	term, index := r.CurrentTerm(), r.CommitIndex()
 	if err := l.checkLeadership(); err != nil {
 		return 0, err

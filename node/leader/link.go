@@ -83,6 +83,7 @@ type Link struct {
 	ready    atomic.Uint64 // latest term in which this node led and had applied all earlier commits
 	handOver atomic.Int32  // running transfers of leadership
 	stuck    stuckHandOver
+	leases   leaseLog
 }
 
 var _ cluster.Client = (*Link)(nil)
@@ -119,7 +120,10 @@ func (l *Link) Leads() bool {
 func (l *Link) SetLeading(leads bool) { l.leading.Store(leads) }
 
 // SetReady records that this node leads in a term and has applied everything that was committed before.
-func (l *Link) SetReady(term uint64) { l.ready.Store(term) }
+func (l *Link) SetReady(term uint64) {
+	l.leases.reset()
+	l.ready.Store(term)
+}
 
 // Ready returns the Raft instance if this node leads and has applied everything that was committed before. Otherwise the
 // error wraps api.ErrNotLeader.

@@ -39,6 +39,10 @@ type Locator struct {
 type MissConditions struct {
 	UpToDate func(ctx context.Context) error // returns nil when the catalog has everything that was committed before the call
 	Compared func() error                    // returns why the catalog may have lost rows, or nil
+
+	// LeaseAges reports when other members last fulfilled UpToDate without the command at index. If it is nil, AwaitVisible assumes
+	// that they just did.
+	LeaseAges func(ctx context.Context, index uint64) (peerapi.LeaseAges, error)
 }
 
 // New returns the Locator of a node. started is when the node started. The caller closes the Locator.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strconv"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/symhttp"
 )
@@ -21,8 +23,20 @@ func Consensus(node Leader) symhttp.Group {
 	h := consensus{node}
 	return group(
 		route("POST", "/peer/v1/propose", symhttp.Answer(h.propose), "commit a command"),
-		route("POST", "/peer/v1/read-index", symhttp.Show(h.readIndex), "return the log index that a node must have applied to be up to date"),
+		route("POST", "/peer/v1/read-index", symhttp.Query(h.readIndex), "return the log index that a node must have applied to be up to date"),
 	)
+}
+
+// Leases returns the route at which the leader reports how old the members' leases are.
+func Leases(ages func(ctx context.Context, index uint64) (peerapi.LeaseAges, error)) symhttp.Group {
+	answer := func(ctx context.Context, rq *symhttp.Request) (peerapi.LeaseAges, error) {
+		index, err := strconv.ParseUint(rq.Query("index"), 10, 64)
+		if err != nil {
+			return peerapi.LeaseAges{}, symhttp.Refuse(http.StatusBadRequest, "the parameter index must be a log index")
+		}
+		return ages(ctx, index)
+	}
+	return group(route("GET", "/peer/v1/leases", symhttp.Query(answer), "return the minimum age of each member's lease to respond with 404"))
 }
 
 type consensus struct{ node Leader }
@@ -44,7 +58,7 @@ func (h consensus) propose(rq *symhttp.Request) (json.RawMessage, error) {
 	return result, err
 }
 
-func (h consensus) readIndex(ctx context.Context) (peerapi.ReadIndexResponse, error) {
-	index, err := h.node.ReadIndex(ctx)
+func (h consensus) readIndex(ctx context.Context, rq *symhttp.Request) (peerapi.ReadIndexResponse, error) {
+	index, err := h.node.ReadIndex(peerapi.WithLeaseHolder(ctx, catalog.NodeID(rq.Query("node"))))
 	return peerapi.ReadIndexResponse{Index: index}, err
 }

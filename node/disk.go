@@ -24,6 +24,7 @@ const (
 
 // runDiskWatch watches the disks until ctx ends. If one hangs, it ends the node.
 func (n *Node) runDiskWatch(ctx context.Context) error {
+	n.disk.RestWhile(n.leader.Clock().Resting)
 	return n.disk.Run(ctx, n.entered, func(err error) {
 		n.hang(err)
 		n.severing.Go(func() { n.raiseHung(err) })

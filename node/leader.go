@@ -154,20 +154,11 @@ func (n *Node) raiseNew(ctx context.Context) error {
 
 // runTicks advances cluster time by this node's monotonic clock.
 func (n *Node) runTicks(ctx context.Context) error {
-	last := time.Now()
+	clock := n.leader.Clock()
+	clock.Start()
+	defer clock.Wake(ctx) // a single node commits the tick itself, so this works although ctx has ended
 	for sleep.For(ctx, tickEvery) {
-		now := time.Now()
-		for millis := now.Sub(last).Milliseconds(); ; millis = 1 {
-			tick := raftfsm.Tick{Millis: min(max(millis, 1), raftfsm.MaxTick), At: fault.Now().UTC()}
-			v, _, err := cluster.Value[raftfsm.TickValue](n.leader.Propose(ctx, tick))
-			if err != nil {
-				break // the next one makes up for it
-			}
-			last = now
-			if !v.More {
-				break
-			}
-		}
+		clock.Step(ctx)
 		n.releaseDeadClaims(ctx)
 	}
 	return nil

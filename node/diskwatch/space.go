@@ -122,8 +122,9 @@ func (w *Watch) HealthError() error {
 	return w.FullError()
 }
 
-// PushError returns why the disks do not allow pushes through this node, or nil.
+// PushError returns why the disks do not allow pushes through this node, or nil. On an idle node, it tests the disks first.
 func (w *Watch) PushError() error {
+	w.refresh()
 	if err := w.HealthError(); err != nil {
 		return err
 	}

@@ -19,18 +19,19 @@ import (
 
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
-	"symkeep/internal/sys/sleep"
 	"symkeep/node/suspend"
 )
 
 const (
 	probeEvery  = time.Second
+	idleProbe   = 15 * time.Second // between test writes while the node is idle
+	probePoll   = 5 * time.Millisecond
 	checkEvery  = 250 * time.Millisecond
 	slowWrite   = 2 * time.Second
 	hungWrite   = 15 * time.Second
 	slowFor     = 10 * time.Second // how long a disk counts as slow after its last slow write
 	probeBytes  = 4 << 10
-	probesTimed = 300 // test writes of which the duration is stored, about five minutes of them
+	probesTimed = 300 // test writes of which the duration is stored, five minutes of them on a busy node
 )
 
 // Settings say how a node watches its disks. Only tests need other values than zero.
@@ -62,6 +63,7 @@ type Watch struct {
 	mu      sync.Mutex
 	checked time.Time // when the probes were last checked
 	probes  []*probe
+	idle    func() bool // nil: the node is never idle
 
 	spaceMu sync.Mutex
 	level   blobstore.Level // latest result of CheckSpace
@@ -72,6 +74,8 @@ type Watch struct {
 type probe struct {
 	dir          string
 	what         string
+	wake         chan struct{} // requests a write now
+	resting      bool          // a write was skipped since the last one finished
 	count        int           // writes begun
 	running      bool          // a write has not finished
 	checkedCount int           // count at the last check, if a write was unfinished
@@ -95,6 +99,13 @@ func New(cfg Config) *Watch {
 		cfg.Logger.Warn("cannot read the disk usage history, starting a new one", "node", cfg.Node, "err", err)
 	}
 	return &Watch{cfg: cfg, slowAfter: min(slowWrite, hungAfter/2), hungAfter: hungAfter, reserve: newReserve(cfg), history: past, level: blobstore.LevelOK}
+}
+
+// RestWhile makes test writes rare while idle returns true. idle must not block.
+func (w *Watch) RestWhile(idle func() bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.idle = idle
 }
 
 // Run regularly writes a small file to the data directory until ctx ends, and also to the raft directory once raftStarted is
@@ -131,11 +142,11 @@ func (w *Watch) Run(ctx context.Context, raftStarted <-chan struct{}, hung func(
 
 // write regularly writes a small file to one directory until ctx ends.
 func (w *Watch) write(ctx context.Context, what, dir string) {
-	p := &probe{dir: dir, what: what}
+	p := &probe{dir: dir, what: what, wake: make(chan struct{}, 1)}
 	w.mu.Lock()
 	w.probes = append(w.probes, p)
 	w.mu.Unlock()
-	for ok := true; ok; ok = sleep.For(ctx, probeEvery) {
+	for ok := true; ok; ok = w.awaitNextWrite(ctx, p) {
 		begun := time.Now()
 		w.mu.Lock()
 		p.count, p.running = p.count+1, true
@@ -143,6 +154,55 @@ func (w *Watch) write(ctx context.Context, what, dir string) {
 		err := writeProbe(filepath.Join(dir, "probe"))
 		w.finish(p, time.Since(begun), err)
 	}
+}
+
+// awaitNextWrite returns false if ctx ends before the next test write is due.
+func (w *Watch) awaitNextWrite(ctx context.Context, p *probe) bool {
+	for since := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-p.wake:
+			return true
+		case <-time.After(probeEvery):
+		}
+		if time.Since(since) >= idleProbe || !w.skipWrite(p) {
+			return true
+		}
+	}
+}
+
+// skipWrite reports whether the node is idle and the disk is healthy, and if so marks the probe as resting.
+func (w *Watch) skipWrite(p *probe) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	skip := w.idle != nil && w.idle() && !time.Now().Before(p.slowUntil)
+	p.resting = p.resting || skip
+	return skip
+}
+
+// refresh repeats the test writes that were skipped. It waits until they have finished, or until the disk counts as slow.
+func (w *Watch) refresh() {
+	limit := time.Now().Add(w.slowAfter + 2*checkEvery)
+	for w.wakeResting() && w.Slow() == "" && time.Now().Before(limit) {
+		time.Sleep(probePoll)
+	}
+}
+
+// wakeResting requests a write from each resting probe, and reports whether there is one.
+func (w *Watch) wakeResting() (found bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.probes {
+		found = found || p.resting
+		if p.resting && !p.running {
+			select {
+			case p.wake <- struct{}{}:
+			default:
+			}
+		}
+	}
+	return found
 }
 
 // writeProbe writes and syncs a small file. It opens the file again each time, because a second sync after a failed one
@@ -164,7 +224,7 @@ func writeProbe(path string) error {
 func (w *Watch) finish(p *probe, took time.Duration, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.running = false
+	p.running, p.resting = false, false
 	if p.took = append(p.took, took); len(p.took) > probesTimed {
 		p.took = slices.Delete(p.took, 0, len(p.took)-probesTimed)
 	}
@@ -227,7 +287,7 @@ func (w *Watch) Slow() string {
 	return ""
 }
 
-// P99 returns the 99th percentile of the duration of writes in the last five minutes, for the slower directory.
+// P99 returns the 99th percentile of the duration of the latest test writes, for the slower directory.
 func (w *Watch) P99() (worst time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

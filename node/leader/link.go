@@ -23,6 +23,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
+	"symkeep/node/internal/clock"
 	"symkeep/node/members"
 	"symkeep/node/suspend"
 	"symkeep/raftfsm"
@@ -84,6 +85,7 @@ type Link struct {
 	handOver atomic.Int32  // running transfers of leadership
 	stuck    stuckHandOver
 	leases   leaseLog
+	clock    *clock.Clock
 }
 
 var _ cluster.Client = (*Link)(nil)
@@ -93,7 +95,9 @@ func New(cfg Config) *Link {
 	if cfg.Verify == nil {
 		cfg.Verify = func(r *raft.Raft) error { return r.VerifyLeader().Error() }
 	}
-	return &Link{Directory: cfg.Members, cfg: cfg}
+	l := &Link{Directory: cfg.Members, cfg: cfg}
+	l.clock = clock.New(l.commitTick, l.nothingWaitsForClock)
+	return l
 }
 
 // Start sets the Raft instance of this node. It is called once.

@@ -95,6 +95,7 @@ func (l *Link) accept(cmd raftfsm.Command, b []byte) (raftfsm.Result, error) {
 			return raftfsm.Result{}, err
 		}
 	}
+	l.wakeClock(cmd)
 	return l.append(b)
 }
 
@@ -105,6 +106,7 @@ func (l *Link) ProposeHere(cmd raftfsm.Command) error {
 	if err != nil {
 		return err
 	}
+	l.wakeClock(cmd)
 	res, err := l.append(b)
 	if err != nil {
 		return err

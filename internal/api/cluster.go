@@ -34,6 +34,9 @@ type ClusterStatus struct {
 	Nodes      []NodeStatus      `json:"nodes"`
 	Upstreams  []upstream.State  `json:"upstreams,omitempty"` // they do not count for Healthy
 
+	// Replicating means that the cluster is not healthy only because nodes are fetching replicas, as they do after every push.
+	Replicating bool `json:"replicating,omitempty"`
+
 	FolderBackup FolderBackup  `json:"folder_backup,omitzero"` // as far as the members that answer know
 	Bucket       *BucketStatus `json:"bucket,omitempty"`       // nil if the cluster has none
 }

@@ -59,6 +59,9 @@ func (a attention) OlderReleases() []api.ReleaseSummary {
 }
 
 func (a *attention) addCluster(st api.ClusterStatus) {
+	if st.Replicating {
+		st.Reasons = nil
+	}
 	a.Problems, a.Backup = slices.Concat(st.Reasons, otherAlarms(st)), newBackupView(st)
 	if len(a.Problems) > attentionRows+1 {
 		a.Problems = append(a.Problems[:attentionRows], "and "+render.Count(len(a.Problems)-attentionRows, "more problem"))

@@ -33,8 +33,8 @@ func leaves(c *cobra.Command, f func(*cobra.Command)) {
 }
 
 // Every command says in a few words what it does and shows how it is called; what
-// asks a server prints JSON on request. node runs until it is stopped, and version
-// prints one line.
+// asks a server prints JSON on request. node runs until it is stopped, version
+// prints one line, and dsym-for-uuid prints a property list.
 func TestEveryCommandExplainsItself(t *testing.T) {
 	seen := 0
 	leaves(newTree(), func(c *cobra.Command) {
@@ -48,7 +48,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 		if c.Args == nil {
 			t.Errorf("%s: the number of arguments is not checked", c.CommandPath())
 		}
-		if c.Flags().Lookup("json") == nil && c.Name() != "node" && c.Name() != "version" {
+		if c.Flags().Lookup("json") == nil && !slices.Contains([]string{"node", "version", "dsym-for-uuid"}, c.Name()) {
 			t.Errorf("%s: has no --json", c.CommandPath())
 		}
 		for line := range strings.Lines(c.Long) {

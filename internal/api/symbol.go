@@ -19,6 +19,10 @@ import (
 // HeaderUpstreamDown, in an answer with status 404, names an upstream that may have the file but is down.
 const HeaderUpstreamDown = upstream.HeaderDown
 
+// HeaderProbe marks a request for a file that probably isn't the cluster's, such as a system library. Nodes don't list its miss
+// among the missing symbols.
+const HeaderProbe = "X-Symkeep-Probe"
+
 // ErrUpstreamDown comes together with catalog.ErrNotFound if an answer has HeaderUpstreamDown.
 var ErrUpstreamDown = errors.New("an upstream is down")
 

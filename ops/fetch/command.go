@@ -1,5 +1,5 @@
 // Package fetch holds the command `symkeep fetch`. It downloads the symbols of dumps and programs into a folder that debuggers can
-// use without a network, or the packages of a release.
+// use without a network, or the packages of a release. The files dsym_*.go build `symkeep dsym-for-uuid` on the same downloads.
 //
 // For modules, the command uses the routes for debuggers, so it also gets the files of upstreams. It fetches several at once, and
 // the files of one module in order, because each file may name the next one. folder.go describes the folder.

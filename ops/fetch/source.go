@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -36,6 +37,7 @@ type source struct {
 	clients  []*api.Client
 	patience time.Duration // for one download from an upstream; 0 for no limit
 	progress *progress
+	header   http.Header // added to every request for a file; may be nil
 
 	current atomic.Int32 // index of the client that is asked first
 
@@ -118,9 +120,10 @@ func (s *source) ask(ctx context.Context, c call) (err error) {
 		if err := s.ready(ctx); err != nil {
 			return err
 		}
-		var header http.Header
+		header := http.Header{}
+		maps.Copy(header, s.header)
 		if c.header != nil {
-			header = c.header(err)
+			maps.Copy(header, c.header(err))
 		}
 		var late bool
 		at := s.current.Load()

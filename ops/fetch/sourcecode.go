@@ -180,6 +180,9 @@ func (f *fetcher) scanSourcePaths(m *module) (map[string]bool, error) {
 	err = validate.SourceFiles(io.NewSectionReader(r, 0, m.debugFile.size), common, m.debugFile.Format, func(s functions.SourceFile) error {
 		m.addTraversedDirs(s.Path)
 		source := symid.CleanSource(s.Path)
+		if m.sourceRoots != nil {
+			m.sourceRoots[source] = sourceRoot(s.Path)
+		}
 		isCompilationUnit := s.Path == s.Unit
 		named[source] = named[source] || isCompilationUnit
 		if len(named) > maxSources {

@@ -269,7 +269,7 @@ func (d *Handler) finishMiss(rc *fasthttp.RequestCtx, r *resolution, at time.Tim
 	case rc.Response.StatusCode() != http.StatusNotFound || len(r.lookup.Keys) == 0:
 	case symhttp.FromBrowser(rc):
 		d.server.ExplainMiss(rc)
-	case !r.probe:
+	case !r.probe && len(rc.Request.Header.Peek(api.HeaderProbe)) == 0:
 		from, _ := d.proxies.Client(rc)
 		d.cfg.Misses.Add(&r.symbol, from, at)
 	}

@@ -94,8 +94,16 @@ func (s Server) gdb() Guide {
 		Note: "gdb asks in each session whether it may use the server. To skip this prompt, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
+// xcode follows the description of the com.apple.DebugSymbols defaults in lldb's page "Symbols on macOS".
+func (s Server) xcode() Guide {
+	const write = "defaults write com.apple.DebugSymbols "
+	return Guide{ID: "xcode", Program: "Xcode and lldb on macOS", Where: "Install symkeep, run these commands in Terminal, and restart Xcode. It then downloads dSYMs and source files by UUID.",
+		Settings: []string{write + `DBGShellCommands "$(symkeep dsym-for-uuid --install --server ` + shellWord(s.storeURL()) + `)"` + "\n" + write + "DBGSpotlightPaths -array"},
+		Note:     "The second command keeps Spotlight's search for local dSYMs enabled. If you have run symkeep login, you can omit --server. Xcode itself has not been tested."}
+}
+
 func (s Server) lldb() Guide {
-	return Guide{ID: "lldb", Program: "lldb", Where: "Enter the first line in lldb 19 or later, before you open the program. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
+	return Guide{ID: "lldb", Program: "lldb on Linux", Where: "Enter the first line in lldb 19 or later, before you open the program. It requires an lldb that was built with curl, such as Debian's. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"},
 		Note:     "For a core dump from another machine, use symkeep fetch instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
@@ -110,7 +118,7 @@ func (s Server) lldbSource() Guide {
 		`lldb.debugger.HandleCommand("settings append target.source-map " + shlex.join([f.dirname or ".", d]))`,
 		`lldb.debugger.HandleCommand("frame select")`,
 	}
-	return Guide{ID: "lldb-source", Program: "Source code in lldb",
+	return Guide{ID: "lldb-source", Program: "Source code in lldb on Linux",
 		Where:    "lldb does not request source files. Add this line to ~/.lldbinit, and enter fetch-source to download the source file for the current frame.",
 		Settings: []string{"command alias fetch-source script " + strings.Join(script, "; ")}}
 }
@@ -119,7 +127,7 @@ func (s Server) lldbSource() Guide {
 func (s Server) GuidesFor(query string) []Guide {
 	switch {
 	case strings.Contains(query, "mach-uuid"):
-		return []Guide{s.lldb()}
+		return []Guide{s.xcode()}
 	case strings.Contains(query, "buildid"):
 		return []Guide{s.gdb(), s.lldb(), s.core(), s.lldbSource()}
 	}

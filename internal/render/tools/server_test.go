@@ -21,7 +21,7 @@ func TestServerSettings(t *testing.T) {
 			t.Errorf("setting = %s, want %s", got, want)
 		}
 	}
-	for query, want := range map[string]string{"buildid/ab/debuginfo": "gdb", "a/mach-uuid-1/a": "lldb", "a.pdb/1/a.pdb": "windbg"} {
+	for query, want := range map[string]string{"buildid/ab/debuginfo": "gdb", "a/mach-uuid-1/a": "xcode", "a.pdb/1/a.pdb": "windbg"} {
 		if got := open.GuidesFor(query)[0].ID; got != want {
 			t.Errorf("guide for %s = %s, want %s", query, got, want)
 		}
@@ -36,7 +36,7 @@ func TestManual(t *testing.T) {
 	var want string
 	for _, tool := range table {
 		g := tool.guide(Server{Addresses: []string{"http://symbols:8480"}})
-		if setting, _, _ := strings.Cut(g.Settings[0], "\n"); !slices.Contains([]string{"procmon", "wpa", "lldb-source", "vscode", "rider", "sentry", "visual-studio"}, g.ID) {
+		if setting, _, _ := strings.Cut(g.Settings[0], "\n"); !slices.Contains([]string{"procmon", "wpa", "lldb-source", "vscode", "rider", "sentry", "visual-studio", "xcode"}, g.ID) {
 			want += fmt.Sprintf("\n| %s | `%s` |", g.Program, setting)
 		}
 	}

@@ -28,6 +28,7 @@ var table = []tool{
 	{group: onWindows, guide: Server.procmon},
 	{group: onWindows, guide: Server.wpa},
 	{group: onUnix, guide: Server.gdb, reads: DWARF, blocks: gdbBlocks, opens: Core | Program, command: gdbCommand, script: "gdb"},
+	{group: onUnix, guide: Server.xcode},
 	{group: onUnix, guide: Server.lldb, reads: DWARF | MachO | Windows, blocks: lldbBlocks,
 		opens: Core | Minidump | Program, command: lldbCommand, script: "lldb"},
 	{group: onUnix, guide: Server.core},

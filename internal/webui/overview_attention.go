@@ -73,6 +73,9 @@ func (a *attention) addBuilds(all api.UnfixedFailures) {
 func (a attention) OtherCount() int { return len(a.OtherBuilds.Packages) + len(a.OtherBuilds.Releases) }
 
 func (a *attention) addCluster(st api.ClusterStatus) {
+	if st.Replicating {
+		st.Reasons = nil
+	}
 	a.Problems, a.Backup = slices.Concat(st.Reasons, otherAlarms(st)), newBackupView(st)
 	if len(a.Problems) > attentionRows+1 {
 		a.Problems = append(a.Problems[:attentionRows], "and "+render.Count(len(a.Problems)-attentionRows, "more problem"))

@@ -23,6 +23,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
+	"symkeep/node/internal/clock"
 	"symkeep/node/members"
 	"symkeep/node/suspend"
 	"symkeep/raftfsm"
@@ -83,6 +84,8 @@ type Link struct {
 	ready    atomic.Uint64 // latest term in which this node led and had applied all earlier commits
 	handOver atomic.Int32  // running transfers of leadership
 	stuck    stuckHandOver
+	leases   leaseLog
+	clock    *clock.Clock
 }
 
 var _ cluster.Client = (*Link)(nil)
@@ -92,7 +95,9 @@ func New(cfg Config) *Link {
 	if cfg.Verify == nil {
 		cfg.Verify = func(r *raft.Raft) error { return r.VerifyLeader().Error() }
 	}
-	return &Link{Directory: cfg.Members, cfg: cfg}
+	l := &Link{Directory: cfg.Members, cfg: cfg}
+	l.clock = clock.New(l.commitTick, l.nothingWaitsForClock)
+	return l
 }
 
 // Start sets the Raft instance of this node. It is called once.
@@ -119,7 +124,10 @@ func (l *Link) Leads() bool {
 func (l *Link) SetLeading(leads bool) { l.leading.Store(leads) }
 
 // SetReady records that this node leads in a term and has applied everything that was committed before.
-func (l *Link) SetReady(term uint64) { l.ready.Store(term) }
+func (l *Link) SetReady(term uint64) {
+	l.leases.reset()
+	l.ready.Store(term)
+}
 
 // Ready returns the Raft instance if this node leads and has applied everything that was committed before. Otherwise the
 // error wraps api.ErrNotLeader.

@@ -9,7 +9,7 @@ import (
 // ranks is the one direction of imports: a room may import rooms of a lower rank
 // and its own packages. Rooms of one rank never see each other.
 var ranks = map[string]int{
-	"internal/testenv/tooltest": -1, // the tests of every package may import it
+	"internal/testenv/tooltest": -1, "internal/testenv/syncfault": -1, // the tests of every package may import them
 
 	"internal/sys": 0, "internal/testenv/freeport": 0, "internal/testenv/fulltest": 0, "internal/testenv/memnet": 0, "internal/symid": 0, "internal/api/health": 0, "docs": 0,
 

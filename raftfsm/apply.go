@@ -26,8 +26,8 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // ApplyBatch implements raft.BatchingFSM. Each response is a Result. Entries at or
 // below the applied index are skipped: after a restart raft replays from its
 // newest snapshot. It panics on an entry it cannot decode and, with an error that
-// wraps the cause, on an I/O error; then nothing of the transaction is applied, and
-// the same entries may be applied again.
+// wraps the cause, on an I/O error. The same entries may then be passed again: if
+// the failed commit may have taken effect, all calls fail until the file is reopened.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	responses := make([]any, 0, len(logs))
 	for len(logs) > 0 {

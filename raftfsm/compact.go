@@ -83,6 +83,9 @@ func copyUsed(fresh, path string, avail int64, log *slog.Logger) (after int64, e
 		return 0, nil
 	}
 	log.Info("compacting the catalog", "path", path, "bytes", size, "free_bytes", free)
+	if err := checkPagesOf(path); err != nil { // a copy would have valid pages, and silently lack rows
+		return 0, fmt.Errorf("catalog %s: %v", path, err)
+	}
 	if err := removeIfThere(fresh); err != nil { // left by a crash
 		return 0, err
 	}
@@ -92,7 +95,7 @@ func copyUsed(fresh, path string, avail int64, log *slog.Logger) (after int64, e
 	}
 	defer func() { err = errors.Join(err, small.Close()) }()
 	small.NoSync, small.AllocSize = true, 1<<20 // the file grows in steps of 1 MiB
-	if err := errors.Join(bolt.Compact(small, old, compactTx), small.Sync()); err != nil {
+	if err := errors.Join(bolt.Compact(small.DB, old.DB, compactTx), small.Sync()); err != nil {
 		return 0, err
 	}
 	st, err := os.Stat(fresh)

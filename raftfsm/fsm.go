@@ -2,10 +2,9 @@ package raftfsm
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -16,10 +15,9 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/raftfsm/internal/feed"
-	"symkeep/raftfsm/internal/integrity"
-	"symkeep/raftfsm/internal/mapping"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
@@ -36,7 +34,7 @@ type FSM struct {
 	readLock lockfile.Holder // set by OpenReadOnly
 
 	swap    sync.RWMutex // guards db against Restore and Close; readers hold it for one short transaction
-	db      *bolt.DB     // nil once closed
+	db      *boltdb.DB   // nil once closed
 	retired sync.WaitGroup
 
 	writing    sync.Mutex // held for each write transaction
@@ -58,58 +56,52 @@ const adviceOnDamage = "check the disk, then move the data directory away and jo
 
 // Open opens or creates the catalog at path. It waits at most a second for
 // another process to let go of the file, and refuses a schema it does not know.
-// The caller closes it after raft has stopped. The error wraps ErrDamaged over a page that no
-// bbolt has written; the process keeps the file open then.
-func Open(path string) (f *FSM, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			f, err = nil, fmt.Errorf("catalog %s: %w: %v; %s", path, schema.ErrDamaged, r, adviceOnDamage)
-		}
-	}()
-	err = integrity.BeforeOpen(context.Background(), path)
-	if errors.Is(err, schema.ErrDamaged) { // bbolt reports other errors itself
-		return nil, fmt.Errorf("catalog %s: %w; %s", path, err, adviceOnDamage)
+// The caller closes it after raft has stopped. If the file is corrupt, the error wraps ErrDamaged.
+func Open(path string) (*FSM, error) {
+	f, err := open(path)
+	if errors.Is(err, schema.ErrDamaged) {
+		return nil, fmt.Errorf("%w; %s", err, adviceOnDamage)
 	}
+	return f, err
+}
+
+func open(path string) (*FSM, error) {
 	db, err := openDB(path)
 	if err != nil {
 		return nil, err
 	}
-	h, err := prepare(db)
+	h, err := firstHead(db, prepare)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("catalog %s: %w", path, err), db.Close())
 	}
-	if err := os.Remove(path + restoreSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := removeIfThere(path + restoreSuffix); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	f = newFSM(path, db, h)
+	f := newFSM(path, db, h)
 	f.indexIfSmall()
 	return f, nil
 }
 
-func newFSM(path string, db *bolt.DB, h *schema.Head) *FSM {
+// firstHead calls load on a file that was just opened. A panic or a row that is not JSON gives an error that wraps ErrDamaged.
+func firstHead(db *boltdb.DB, load func(*bolt.DB) (*schema.Head, error)) (h *schema.Head, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if r := recover(); r != nil {
+			h, err = nil, fmt.Errorf("%w: %v", schema.ErrDamaged, r)
+		}
+	}()
+	h, err = load(db.DB)
+	if errors.As(err, new(*json.SyntaxError)) || errors.Is(err, catalog.ErrInvalid) {
+		return nil, fmt.Errorf("%w: %w", schema.ErrDamaged, err)
+	}
+	return h, err
+}
+
+func newFSM(path string, db *boltdb.DB, h *schema.Head) *FSM {
 	f := &FSM{path: path, db: db, advance: make(chan struct{})}
 	f.head.Store(h)
 	f.views = view.New(f.view, f.head.Load)
 	return f
-}
-
-// openDB opens the file with the freelist kept on disk, so that the time to open
-// does not grow with the file (but see limitFreelistWrites), and with every commit synced.
-func openDB(path string) (*bolt.DB, error) {
-	if runtime.GOOS == "windows" { // see growAhead
-		return openMapped(path, 0)
-	}
-	return openMapped(path, mapping.Size())
-}
-
-// openMapped is openDB with a mapping of at least size bytes.
-func openMapped(path string, size int) (*bolt.DB, error) {
-	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType, InitialMmapSize: size})
-	if err != nil {
-		return nil, fmt.Errorf("catalog %s: %w", path, mapping.Explain(err))
-	}
-	return db, nil
 }
 
 // Close waits for readers and snapshots under way, then closes the file.
@@ -126,7 +118,7 @@ func (f *FSM) Close() error {
 	f.contents.work.Wait()
 	f.retired.Wait()
 	f.readLock.Release()
-	return db.Close()
+	return closeDB(db)
 }
 
 // AppliedIndex returns the log index of the newest command or configuration that
@@ -190,7 +182,7 @@ func (f *FSM) FindWithin(scope catalog.Scope, keys []symid.Key) (c catalog.Candi
 	if f.db == nil {
 		return c, false, ErrClosed
 	}
-	tx, err := f.lookups.Begin(f.db)
+	tx, err := f.lookups.Begin(f.db.DB)
 	if err != nil {
 		return c, false, err
 	}

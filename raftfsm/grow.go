@@ -34,7 +34,7 @@ func (f *FSM) growAhead() error {
 	if f.db == nil || f.db.Stats().OpenTxN > 0 { // only long transactions run without swap; a later write retries
 		return nil
 	}
-	if err := f.db.Close(); err != nil {
+	if err := closeDB(f.db); err != nil {
 		return err
 	}
 	db, err := openMapped(f.path, int(wanted))

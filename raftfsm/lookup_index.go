@@ -96,7 +96,7 @@ func (f *FSM) update(fn func(*bolt.Tx, *postings.Writer) error) error {
 	f.lookups.BeginWrite()
 	defer f.lookups.EndWrite()
 	return f.db.Update(func(tx *bolt.Tx) error {
-		limitFreelistWrites(f.db)
+		limitFreelistWrites(f.db.DB)
 		index, err := postings.Begin(tx)
 		if err != nil {
 			return err

@@ -1,29 +1,28 @@
 package raftfsm
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/sys/lockfile"
+	"symkeep/raftfsm/internal/integrity"
+	"symkeep/raftfsm/schema"
 )
 
 // OpenReadOnly opens the catalog of a node that does not run, to look at it. The
 // error is os.ErrNotExist if there is none. Views work; Apply and Restore do not.
 func OpenReadOnly(path string) (*FSM, error) {
-	if _, err := os.Stat(path); err != nil {
+	var lock lockfile.Holder
+	db, err := openBolt(path, bolt.Options{ReadOnly: true}, &lock)
+	if err != nil {
 		return nil, err
 	}
-	var lock lockfile.Holder
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, PreLoadFreelist: true, OpenFile: lock.OpenFile})
-	if err != nil {
-		return nil, fmt.Errorf("catalog %s: %w", path, err)
-	}
-	h, err := readHead(db)
+	h, err := firstHead(db, readHead)
 	if err != nil {
 		lock.Release()
 		return nil, errors.Join(fmt.Errorf("catalog %s: %w", path, err), db.Close())
@@ -33,21 +32,34 @@ func OpenReadOnly(path string) (*FSM, error) {
 	return f, nil
 }
 
-// maxPageFaults bounds what CheckPages reports.
-const maxPageFaults = 20
+// OpenChecked is OpenReadOnly for a file that may be corrupt. It first checks all pages, and then that the rows agree with each
+// other. Errors about the content wrap schema.ErrDamaged. If only the rows are wrong, it returns both the catalog and the error.
+func OpenChecked(ctx context.Context, path string) (*FSM, error) {
+	if err := checkAllPages(ctx, path); err != nil {
+		return nil, err
+	}
+	f, err := OpenReadOnly(path)
+	if err != nil {
+		return nil, err
+	}
+	return f, f.db.View(func(tx *bolt.Tx) error { return integrity.Rows(ctx, tx) })
+}
 
-// CheckPages walks every page of the file and returns what is wrong with its
-// structure, at most 20 faults. Nothing may write meanwhile.
+func checkAllPages(ctx context.Context, path string) error {
+	if st, err := os.Stat(path); err == nil && st.Size() == 0 { // bbolt would try to initialize it
+		return fmt.Errorf("catalog %s: %w: it is empty", path, schema.ErrDamaged)
+	}
+	return withLockedFile(path, func(file *os.File) error { return integrity.File(ctx, file) })
+}
+
+// CheckPages walks every page of the file and returns the first fault in its structure, if there is one. Nothing may write
+// meanwhile.
 func (f *FSM) CheckPages() (faults []string, err error) {
-	err = f.view(func(tx *bolt.Tx) error {
-		for e := range tx.Check() { // to the end, or its goroutine would wait forever
-			if len(faults) < maxPageFaults {
-				faults = append(faults, e.Error())
-			}
-		}
-		return nil
-	})
-	return faults, err
+	err = checkPagesOf(f.path)
+	if errors.Is(err, schema.ErrDamaged) {
+		return []string{err.Error()}, nil
+	}
+	return nil, err
 }
 
 // VerifySnapshot reads a whole snapshot and compares it with its hash. Errors wrap

@@ -12,12 +12,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/hashicorp/raft"
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm/schema"
@@ -242,22 +242,15 @@ func checkTrailer(r io.Reader, sum hash.Hash) error {
 // openRestored opens a received database and compares it with the header. Its hash
 // says that it came as it was sent, not that it was sound there, and bbolt panics over
 // pages that are not.
-func openRestored(path string, info SnapshotInfo) (db *bolt.DB, h *schema.Head, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("the catalog in the snapshot is corrupt: %v: %w", r, ErrSnapshot)
-			if db != nil {
-				err = errors.Join(err, db.Close())
-			}
-			db, h = nil, nil
-		}
-	}()
-	db, err = openDB(path)
-	if err != nil {
+func openRestored(path string, info SnapshotInfo) (*boltdb.DB, *schema.Head, error) {
+	db, err := openDB(path)
+	if errors.Is(err, schema.ErrDamaged) {
 		return nil, nil, fmt.Errorf("snapshot: %w: %w", err, ErrSnapshot)
 	}
-	h, err = readHead(db)
+	if err != nil {
+		return nil, nil, fmt.Errorf("snapshot: %w", err)
+	}
+	h, err := firstHead(db, readHead)
 	if err == nil && (h.AppliedIndex != info.AppliedIndex || h.Hash != info.Hash) {
 		err = fmt.Errorf("the snapshot is at log index %d, but its header says %d", h.AppliedIndex, info.AppliedIndex)
 	}
@@ -269,7 +262,7 @@ func openRestored(path string, info SnapshotInfo) (db *bolt.DB, h *schema.Head, 
 
 // replace puts db, open under the name fresh, in the catalog's place. Readers that
 // began before see the old state to their end. After an error db is still the caller's.
-func (f *FSM) replace(db *bolt.DB, h *schema.Head, fresh string) error {
+func (f *FSM) replace(db *boltdb.DB, h *schema.Head, fresh string) error {
 	f.swap.Lock()
 	defer f.swap.Unlock()
 	if f.db == nil {
@@ -293,7 +286,7 @@ func (f *FSM) replace(db *bolt.DB, h *schema.Head, fresh string) error {
 
 // moveIntoPlace replaces the catalog's file with fresh, and returns the open database. Windows cannot rename a mapped file, so it
 // closes both databases first, and an error leaves them closed. That is safe, because a single node restores only before it serves.
-func (f *FSM) moveIntoPlace(db *bolt.DB, fresh string) (*bolt.DB, error) {
+func (f *FSM) moveIntoPlace(db *boltdb.DB, fresh string) (*boltdb.DB, error) {
 	if runtime.GOOS != "windows" {
 		return db, durable.Rename(fresh, f.path)
 	}

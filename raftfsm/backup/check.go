@@ -37,44 +37,19 @@ func Unpack(ctx context.Context, r io.Reader, path string) (Info, error) {
 
 // checkFile verifies the pages and rows of the catalog database at path, and that its state matches the backup's header.
 func checkFile(ctx context.Context, path string, header Info) error {
-	if err := checkPages(ctx, path); err != nil {
-		return err
-	}
-	fsm, err := raftfsm.OpenReadOnly(path)
-	if errors.As(err, new(syscall.Errno)) { // a problem of this machine says nothing about the backup
-		return err
-	}
-	if err != nil {
+	fsm, err := raftfsm.OpenChecked(ctx, path)
+	if fsm == nil {
+		isAboutMachine := errors.As(err, new(syscall.Errno)) || ctx.Err() != nil
+		if isAboutMachine || errors.Is(err, schema.ErrDamaged) {
+			return err
+		}
 		return fmt.Errorf("%w: %v", schema.ErrDamaged, err)
 	}
 	defer fsm.Close()
-	tx, state, err := fsm.Begin()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // fails only if the transaction has already ended
-	if state.AppliedIndex != header.AppliedIndex || state.Hash != header.Hash {
+	if state := fsm.Info(); state.AppliedIndex != header.AppliedIndex || state.Hash != header.Hash {
 		return fmt.Errorf("%w: its state at log index %d does not match the header", schema.ErrDamaged, state.AppliedIndex)
 	}
-	return integrity.Rows(ctx, tx)
-}
-
-// checkPages verifies the page structure of the bbolt file at path without opening it as a database.
-func checkPages(ctx context.Context, path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	stat, err := file.Stat()
-	if err != nil {
-		return err
-	}
-	var meta [integrity.MetaSize]byte
-	if _, err := file.ReadAt(meta[:], 0); err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	return integrity.Pages(ctx, io.NewSectionReader(file, 0, stat.Size()), meta)
+	return err
 }
 
 // Check runs the checks of Unpack on the catalog that WriteTo will write. It needs no disk space. If the catalog is corrupt, the

@@ -6,27 +6,23 @@ import (
 	"os"
 )
 
-// BeforeOpen runs Pages on a file that has no list of free pages. bbolt rebuilds that list in another goroutine, where a corrupt page
-// would kill the process. It leaves invalid meta pages to bbolt.
-func BeforeOpen(ctx context.Context, path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+// File runs Pages on the newest state of a file. Nothing may write to it meanwhile.
+func File(ctx context.Context, file *os.File) error {
 	stat, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	meta, found := currentMeta(file)
-	if !found || order.Uint64(meta[48:]) != noFreelist {
-		return nil
-	}
-	return Pages(ctx, io.NewSectionReader(file, 0, stat.Size()), meta)
+	return Pages(ctx, io.NewSectionReader(file, 0, stat.Size()), currentMeta(file))
 }
 
-// currentMeta returns the valid meta page with the highest transaction ID.
-func currentMeta(file io.ReaderAt) ([MetaSize]byte, bool) {
+// HasFreelist reports whether the newest state of a file includes a list of free pages.
+func HasFreelist(file io.ReaderAt) bool {
+	meta := currentMeta(file)
+	return order.Uint64(meta[48:]) != noFreelist
+}
+
+// currentMeta returns the valid meta page with the highest transaction ID, or the first one if neither is valid.
+func currentMeta(file io.ReaderAt) [MetaSize]byte {
 	first, firstValid := readMeta(file, 0)
 	pageSize := int64(os.Getpagesize())
 	if firstValid {
@@ -35,9 +31,9 @@ func currentMeta(file io.ReaderAt) ([MetaSize]byte, bool) {
 	second, secondValid := readMeta(file, pageSize)
 	secondIsNewer := order.Uint64(second[64:]) > order.Uint64(first[64:])
 	if secondValid && (secondIsNewer || !firstValid) {
-		return second, true
+		return second
 	}
-	return first, firstValid
+	return first
 }
 
 func readMeta(file io.ReaderAt, offset int64) (meta [MetaSize]byte, valid bool) {

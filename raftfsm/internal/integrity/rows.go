@@ -46,12 +46,15 @@ func Rows(ctx context.Context, tx *bolt.Tx) error {
 			return corrupt("table %q does not match the other tables", name)
 		}
 	}
-	for state, difference := range c.states {
+	if err := postings.Verify(tx, ctx.Err); err != nil {
+		return err
+	}
+	for state, difference := range c.states { // last, so that ErrMiscounted means that everything else is intact
 		if difference != 0 {
-			return corrupt("the number of packages in state %.32q is off by %d", state, difference)
+			return fmt.Errorf("%w: the number of packages in state %.32q is off by %d", ErrMiscounted, state, difference)
 		}
 	}
-	return postings.Verify(tx, ctx.Err)
+	return nil
 }
 
 // A rowChecker compares tables without looking rows up. It adds the hash of each row that a table should contain to that table's

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"sync"
@@ -30,7 +31,7 @@ type Actions struct {
 }
 
 // A Guard handles errors of the disk for Raft. If the disk is full, it frees some space and repeats the write. If the write
-// still fails, it stops the node, because Raft cannot handle the error: it panics if it cannot store its term, is elected
+// still fails or is in doubt, it stops the node, because Raft cannot handle the error: it panics if it cannot store its term, is elected
 // again and again if it cannot store its log, and the catalog must not skip an entry. The Guard disconnects the node first,
 // so that other nodes receive no answer that is not on the disk.
 type Guard struct {
@@ -46,13 +47,14 @@ type Guard struct {
 // NewGuard returns a Guard for one node.
 func NewGuard(actions Actions) *Guard { return &Guard{actions: actions} }
 
-// write calls op, which writes something that Raft needs.
-func (g *Guard) write(what string, op func() error) error {
+// write calls op, which writes something that Raft needs. After a failure, isVisible reports whether readers see the change
+// anyway. Then the write must not be repeated, as package boltdb explains, and the freed space is for the next start.
+func (g *Guard) write(what string, op func() error, isVisible func() bool) error {
 	if err := g.failed(); err != nil {
 		return err
 	}
 	err := op()
-	if err != nil && durable.IsFull(err) && g.actions.FreeSpace(err.Error()) {
+	if durable.IsFull(err) && g.actions.FreeSpace(err.Error()) && !isVisible() {
 		err = op()
 	}
 	if err != nil {
@@ -120,11 +122,17 @@ func (l guardedLog) StoreLogs(es []*raft.Log) error {
 	for i, e := range es {
 		stored[i] = addChecksum(e)
 	}
-	return l.guard.write("raft log", func() error { return l.LogStore.StoreLogs(stored) })
+	isVisible := func() bool { return !l.lacks(es[0].Index) } // Raft has deleted any conflicting entries before
+	return l.guard.write("raft log", func() error { return l.LogStore.StoreLogs(stored) }, isVisible)
 }
 
 func (l guardedLog) DeleteRange(from, to uint64) error {
-	return l.guard.write("raft log", func() error { return l.LogStore.DeleteRange(from, to) })
+	isVisible := func() bool { return l.lacks(from) }
+	return l.guard.write("raft log", func() error { return l.LogStore.DeleteRange(from, to) }, isVisible)
+}
+
+func (l guardedLog) lacks(index uint64) bool {
+	return errors.Is(l.LogStore.GetLog(index, new(raft.Log)), raft.ErrLogNotFound)
 }
 
 // Votes returns the store that Raft uses for its term and its vote. Writes return no error, because Raft would panic. After
@@ -137,11 +145,19 @@ type guardedVotes struct {
 }
 
 func (s guardedVotes) Set(key, value []byte) error {
-	_ = s.guard.write("raft vote", func() error { return s.StableStore.Set(key, value) })
+	isVisible := func() bool {
+		stored, err := s.Get(key)
+		return err == nil && bytes.Equal(stored, value)
+	}
+	_ = s.guard.write("raft vote", func() error { return s.StableStore.Set(key, value) }, isVisible)
 	return nil
 }
 
 func (s guardedVotes) SetUint64(key []byte, value uint64) error {
-	_ = s.guard.write("raft term", func() error { return s.StableStore.SetUint64(key, value) })
+	isVisible := func() bool {
+		stored, err := s.GetUint64(key)
+		return err == nil && stored == value
+	}
+	_ = s.guard.write("raft term", func() error { return s.StableStore.SetUint64(key, value) }, isVisible)
 	return nil
 }

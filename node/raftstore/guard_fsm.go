@@ -24,7 +24,8 @@ type guardedFSM struct {
 func (f guardedFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch implements raft.BatchingFSM. If it fails because the disk is full, it frees space and applies the remaining
-// entries. For entries whose results were lost, it returns a result that says so.
+// entries, which the catalog refuses if the failed commit is in doubt. For entries whose results were lost, it returns a result
+// that says so.
 func (f guardedFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.guard.setApplying(time.Now())
 	defer f.guard.setApplying(time.Time{})

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/slowlog"
 	"symkeep/node/internal/heartbeat"
 	"symkeep/node/leader"
 	"symkeep/node/liblog"
@@ -49,6 +50,7 @@ func raftConfig(id catalog.NodeID, log *slog.Logger) *raft.Config {
 // starts raft.
 func (n *Node) openConsensus(stream raft.StreamLayer) (*consensus, error) {
 	dir, fsm, guard, log := n.raftDir(), n.fsm, n.guard, n.log
+	defer slowlog.Step(log, "reading the Raft log and its snapshot")()
 	store, err := raftstore.Open(dir, log)
 	if err != nil {
 		return nil, err

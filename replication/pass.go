@@ -88,6 +88,9 @@ func (r *Replicator) fullPass(ctx context.Context) (time.Duration, error) {
 	r.pass = res
 	r.mu.Unlock()
 	signal(r.wake)
+	if res.lost > 0 {
+		r.reinstate(ctx)
+	}
 	if res.missing == 0 {
 		if err := r.tellSynced(ctx, layout); err != nil {
 			return retryPass, err
@@ -100,6 +103,20 @@ func (r *Replicator) fullPass(ctx context.Context) (time.Duration, error) {
 		return unsynced, nil
 	}
 	return passEvery - passEvery/10 + rand.N(passEvery/5), nil
+}
+
+// reinstate retries the quarantined copies of lost blobs, because a read error doesn't prove that a file is corrupt.
+func (r *Replicator) reinstate(ctx context.Context) {
+	back, err := r.store.Reinstate(ctx, func(d catalog.Digest) bool {
+		row, err := r.cfg.Catalog.Blob(d)
+		return err == nil && row.Refs > 0 && !row.HasCopy()
+	})
+	if err != nil && ctx.Err() == nil {
+		r.log.Warn("could not retry the replicas in quarantine", "err", err)
+	}
+	for _, d := range back {
+		r.Notify(d)
+	}
 }
 
 // tellSynced has it recorded that this node holds everything it should at a layout

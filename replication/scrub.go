@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -50,7 +51,7 @@ func (o round) status(rate int64) ScrubStatus {
 }
 
 // openScrub reads what the last process left.
-func openScrub(db *bolt.DB) (o round, err error) {
+func openScrub(db *boltdb.DB) (o round, err error) {
 	err = db.Update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists(scrubBucket)
 		if err != nil {

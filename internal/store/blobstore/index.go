@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/boltdb"
 )
 
 var (
@@ -78,7 +79,7 @@ func readThrough(tx *bolt.Tx) error {
 
 // index is the two buckets. Writers that arrive together share a transaction.
 type index struct {
-	db *bolt.DB
+	db *boltdb.DB
 
 	writing chan struct{} // capacity 1: held over a transaction
 
@@ -86,7 +87,7 @@ type index struct {
 	queue []*write
 }
 
-func newIndex(db *bolt.DB) *index { return &index{db: db, writing: make(chan struct{}, 1)} }
+func newIndex(db *boltdb.DB) *index { return &index{db: db, writing: make(chan struct{}, 1)} }
 
 type write struct {
 	changes []change

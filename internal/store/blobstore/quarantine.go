@@ -1,12 +1,14 @@
 package blobstore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -54,6 +56,45 @@ func (s *Store) setAside(d catalog.Digest, reason string) (string, error) {
 		s.log.Warn("could not save the reason for the quarantine", "blob", d, "err", err)
 	}
 	return aside, s.index.update(change{digest: d})
+}
+
+// Reinstate retries the copies that were quarantined because of an I/O error, and that wanted selects. It moves those that pass
+// verification back into the store, and returns their digests.
+func (s *Store) Reinstate(ctx context.Context, wanted func(catalog.Digest) bool) (back []catalog.Digest, err error) {
+	err = s.walkQuarantine(func(e quarantined) error {
+		if e.reason || s.Has(e.digest) || !wanted(e.digest) {
+			return nil
+		}
+		path := s.path("quarantine", e.Name())
+		if reason, _ := os.ReadFile(path + reasonSuffix); !strings.Contains(string(reason), syscall.EIO.Error()) {
+			return nil
+		}
+		if _, err := VerifyPath(ctx, path, e.digest); err != nil {
+			return ctx.Err()
+		}
+		if err := s.moveBack(path, e.digest); err != nil {
+			return err
+		}
+		back = append(back, e.digest)
+		return s.takeIn(e.digest)
+	})
+	return back, err
+}
+
+// moveBack moves a file out of the quarantine, unless the blob was stored again meanwhile.
+func (s *Store) moveBack(path string, d catalog.Digest) error {
+	defer s.locks.lock(d)()
+	if s.Has(d) {
+		return nil
+	}
+	if err := s.makeShard(s.Path(d)); err != nil {
+		return err
+	}
+	if err := s.fs.Rename(path, s.Path(d)); err != nil {
+		return err
+	}
+	_ = s.fs.Remove(path + reasonSuffix) // otherwise it is pruned later
+	return nil
 }
 
 const reasonSuffix = ".reason"

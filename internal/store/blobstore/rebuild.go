@@ -14,21 +14,21 @@ import (
 
 const rebuildBatch = 1000 // entries per transaction
 
-// rebuild makes a new index from the files.
-func (s *Store) rebuild() error {
+// rebuild makes a new index from the files, and reports whether it could read all of them.
+func (s *Store) rebuild() (complete bool, err error) {
 	if err := s.index.clear(); err != nil {
-		return err
+		return false, err
 	}
 	shards, err := s.listShards()
 	if err != nil {
-		return err
+		return false, err
 	}
-	found := 0
+	found, failedBefore := 0, s.failedReads.Load()
 	var batch []change // spans shards, because most have few files
 	for i, sh := range shards {
 		names, err := s.shardFiles(sh)
 		if err != nil {
-			return err
+			return false, err
 		}
 		for _, d := range names {
 			if e, ok := s.describe(d); ok {
@@ -38,7 +38,7 @@ func (s *Store) rebuild() error {
 		}
 		if len(batch) >= rebuildBatch || i == len(shards)-1 {
 			if err := s.index.update(batch...); err != nil {
-				return err
+				return false, err
 			}
 			batch = nil
 		}
@@ -46,11 +46,10 @@ func (s *Store) rebuild() error {
 	if found > 0 {
 		s.log.Info("local index rebuilt from the blobs", "blobs", found)
 	}
-	return nil
+	return s.failedReads.Load() == failedBefore, nil
 }
 
-// NeedsReconcile reports whether a process ended without Close, and Reconcile has not been
-// through since.
+// NeedsReconcile reports whether the index may lack files, because a process ended without Close or could not read them.
 func (s *Store) NeedsReconcile() bool { return s.dirty.Load() }
 
 // Reconcile compares index and files, shard by shard, while the store is in use:
@@ -61,6 +60,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("blob store %s: %w", s.cfg.Dir, err)
 	}
+	failedBefore := s.failedReads.Load()
 	known := make(map[shard]bool, len(shards))
 	for _, sh := range shards {
 		known[sh] = true
@@ -74,7 +74,7 @@ func (s *Store) Reconcile(ctx context.Context) error {
 	if err := s.reconcileRest(ctx, known); err != nil {
 		return err
 	}
-	s.dirty.Store(false)
+	s.dirty.Store(s.failedReads.Load() != failedBefore)
 	return nil
 }
 
@@ -146,14 +146,15 @@ func (s *Store) takeIn(d catalog.Digest) error {
 	return s.index.update(change{d, &e})
 }
 
-// describe asks a blob file what it is. One that is not the blob its name says,
-// or not readable, is set aside.
+// describe asks a blob file what it is. One that is not the blob its name says
+// is set aside. One that cannot be read is left for the next Reconcile.
 func (s *Store) describe(d catalog.Digest) (Entry, bool) {
 	e, err := s.readEntry(d)
 	if err == nil {
 		return e, true
 	}
 	if !errors.Is(err, cab.ErrFormat) && !errors.Is(err, cab.ErrCorrupt) {
+		s.failedReads.Add(1)
 		s.log.Warn("could not read blob file", "blob", d, "err", err)
 		return Entry{}, false
 	}

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/fault"
 )
@@ -109,7 +110,7 @@ func (st *Staging) ReadAt(p []byte, off int64) (int, error) { return st.f.ReadAt
 // Commit makes the file a blob: afterwards it is durable. The packed bytes must
 // have been verified to be what info says. If the store has the blob already, it
 // keeps the earlier copy, whose packed bytes may be others: the entry says what
-// is stored. On error nothing is stored and nothing is left.
+// is stored. On error nothing is stored and nothing is left, unless it wraps boltdb.ErrInDoubt.
 func (st *Staging) Commit(info cab.Info) (Entry, error) {
 	return st.finish(entryOf(info), keepOld)
 }
@@ -182,7 +183,11 @@ func (s *Store) adopt(st *Staging, e Entry, rule onConflict) (Entry, error) {
 	}
 	e.StoredAt = s.now()
 	e.VerifiedAt = e.StoredAt
-	if err := s.place(st, e); err != nil {
+	err = s.place(st, e)
+	if errors.Is(err, boltdb.ErrInDoubt) { // the index may list the file, so it stays
+		return Entry{}, fmt.Errorf("blob %s: %w", e.Digest, FullError(err))
+	}
+	if err != nil {
 		// The rename may have happened without being durable: take it back.
 		if err := s.fs.Remove(s.Path(e.Digest)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			s.log.Warn("could not remove blob file after a failed commit", "blob", e.Digest, "err", err)

@@ -25,13 +25,14 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
-
-	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/fault"
+	"symkeep/internal/sys/slowlog"
 )
 
 // Config of a Store.
@@ -46,6 +47,8 @@ type Config struct {
 	Now func() time.Time
 	// Logger may be nil.
 	Logger *slog.Logger
+	// Fail, if set, is called when local.db accepts no more writes until the store is opened again. It must not block.
+	Fail func(error)
 }
 
 // An Entry is what the store knows of one blob.
@@ -63,15 +66,16 @@ type Store struct {
 	evicting sync.Mutex  // held while files of caches are deleted, so that two pushes do not count on the same space
 	caches   []Evictable // see SetCaches
 
-	cfg        Config
-	fs         FS
-	log        *slog.Logger
-	db         *bolt.DB
-	index      *index
-	locks      keyLocks
-	syncs      syncGroup
-	closeSyncs func()
-	dirty      atomic.Bool // a process did not close the store, and Reconcile has not been through since
+	cfg         Config
+	fs          FS
+	log         *slog.Logger
+	db          *boltdb.DB
+	index       *index
+	locks       keyLocks
+	syncs       syncGroup
+	closeSyncs  func()
+	dirty       atomic.Bool  // see NeedsReconcile
+	failedReads atomic.Int64 // of files that the index should list
 
 	mu       sync.Mutex      // guards what follows
 	reserved int64           // bytes promised to stagings and not written yet
@@ -94,6 +98,7 @@ func Open(cfg Config) (*Store, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{cfg: cfg, fs: cfg.FS, log: cfg.Logger, shards: make(map[string]bool)}
+	defer slowlog.Step(s.log, "opening the local index")()
 	if err := s.prepare(); err != nil {
 		return nil, fmt.Errorf("blob store %s: %w", cfg.Dir, err)
 	}
@@ -103,6 +108,7 @@ func Open(cfg Config) (*Store, error) {
 		}
 		return nil, fmt.Errorf("blob store %s: %w", cfg.Dir, err)
 	}
+	s.db.OnDoubt = cfg.Fail
 	s.syncs.turn, s.closeSyncs = make(chan struct{}, 1), func() {}
 	if _, plain := cfg.FS.(OS); plain {
 		s.syncs.syncAll, s.closeSyncs = openSyncAll(s.path("blobs"))
@@ -138,7 +144,8 @@ func (s *Store) prepare() error {
 func (s *Store) openIndex() error {
 	path := s.path("local.db")
 	db, err := openDB(path)
-	if err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, errLocked) {
+	isAboutMachine := errors.As(err, new(syscall.Errno)) || errors.Is(err, errLocked)
+	if err != nil && !isAboutMachine {
 		aside := s.path("quarantine", fmt.Sprintf("local.db.%d", s.cfg.Now().UnixNano()))
 		s.log.Warn("local index is corrupt, rebuilding it from the blobs", "path", path, "kept", aside, "err", err)
 		if err := s.fs.Rename(path, aside); err != nil {
@@ -149,20 +156,22 @@ func (s *Store) openIndex() error {
 	if err != nil {
 		return err
 	}
-	s.db = db
-	s.index = newIndex(db)
+	s.db = &boltdb.DB{DB: db}
+	s.index = newIndex(s.db)
 	onDisk, _ := os.ReadFile(s.path("blobs", "epoch"))
 	state, err := s.index.state()
 	if err != nil {
 		return err
 	}
 	s.dirty.Store(!state.clean)
-	if !state.valid || !state.knows(string(onDisk)) {
-		if err := s.rebuild(); err != nil {
-			return fmt.Errorf("rebuild local.db: %w", err)
-		}
-		s.dirty.Store(false)
+	if state.valid && state.knows(string(onDisk)) {
+		return s.newEpoch(string(onDisk))
 	}
+	complete, err := s.rebuild()
+	if err != nil {
+		return fmt.Errorf("rebuild local.db: %w", err)
+	}
+	s.dirty.Store(!complete)
 	return s.newEpoch(state.epoch)
 }
 
@@ -177,7 +186,13 @@ func (s *Store) newEpoch(previous string) error {
 	if err := os.WriteFile(tmp, []byte(epoch), 0o644); err != nil {
 		return err
 	}
-	return s.fs.Rename(tmp, s.path("blobs", "epoch"))
+	if err := s.fs.Sync(tmp); err != nil { // after a power cut, an empty mark would force a rebuild
+		return err
+	}
+	if err := s.fs.Rename(tmp, s.path("blobs", "epoch")); err != nil {
+		return err
+	}
+	return s.fs.Sync(s.path("blobs"))
 }
 
 // Close closes the store. Open files stay readable.
@@ -191,7 +206,7 @@ func (s *Store) Close() error {
 
 // DB returns local.db for others who keep a bucket of their own in it. The store
 // owns the buckets "blobs" and "store".
-func (s *Store) DB() *bolt.DB { return s.db }
+func (s *Store) DB() *boltdb.DB { return s.db }
 
 // Dir returns the data directory.
 func (s *Store) Dir() string { return s.cfg.Dir }

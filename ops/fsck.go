@@ -17,8 +17,8 @@ func fsckCommand(env Env) *cobra.Command {
 		Use:   "fsck",
 		Short: "check the data directory of a stopped node",
 		Long: "Check a stopped node for corruption by reading its IDs, catalog, Raft log and every stored blob.\n" +
-			"With --repair, corrupt blobs are moved to quarantine/ and the local index is rebuilt. The catalog\n" +
-			"and the log are never modified.\n\n" +
+			"This includes the checks of `symkeep backup save`. With --repair, corrupt blobs are moved to\n" +
+			"quarantine/, the local index is rebuilt, and wrong counters in the catalog are corrected.\n\n" +
 			"The exit status is 0 if no problems remain, 1 if some do, and 4 if the node is still running.",
 		Example: "  symkeep fsck --data-dir /var/lib/symkeep\n" +
 			"  symkeep fsck --data-dir /var/lib/symkeep --repair --json",
@@ -44,7 +44,7 @@ func fsckCommand(env Env) *cobra.Command {
 	}
 	DataDirFlag(c.Flags(), &dir)
 	JSONFlag(c.Flags(), &json)
-	c.Flags().BoolVar(&repair, "repair", false, "move corrupt blobs to quarantine/ and rebuild the local index")
+	c.Flags().BoolVar(&repair, "repair", false, "quarantine corrupt blobs, rebuild the local index and correct the catalog's counters")
 	return c
 }
 

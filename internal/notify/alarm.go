@@ -20,7 +20,7 @@ var advice = map[catalog.AlarmCode][]string{
 		"directory for analysis, then start the node with an empty data directory, --join and",
 		"the same --name.",
 		"If this node is still running, do not empty any data directory. Save a copy of every",
-		"member's data directory, and restore from a backup.",
+		"member's data directory, and follow the advice in the alarm.",
 	},
 	catalog.AlarmBitRot: {
 		"The node has quarantined the corrupt replicas and is fetching them again from other",

@@ -27,6 +27,7 @@ import (
 	"symkeep/node/datadir"
 	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 )
 
 // maxProblems limits the number of problems that a report lists.
@@ -35,12 +36,12 @@ const maxProblems = 1000
 // A FsckConfig says which directory to check.
 type FsckConfig struct {
 	DataDir string
-	Repair  bool // move damaged blobs to quarantine, and rebuild the local index
+	Repair  bool // move damaged blobs to quarantine, rebuild the local index, and correct the catalog's counters
 	Logger  *slog.Logger
 }
 
-// Fsck reads everything in a data directory and compares its parts with each other. With Repair it changes blobs and their
-// index, and without it nothing. The report lists the problems. An error means that the check itself failed. No node may run
+// Fsck reads everything in a data directory and compares its parts with each other. Without Repair it changes
+// nothing. The report lists the problems. An error means that the check itself failed. No node may run
 // on the directory.
 func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) {
 	if cfg.Logger == nil {
@@ -58,6 +59,8 @@ type fsck struct {
 	cfg    FsckConfig
 	report api.FsckReport
 	fsm    *raftfsm.FSM // nil if it cannot be read
+
+	miscounted bool // the counters are the only problem of the catalog
 
 	mu      sync.Mutex                        // guards report and the fields below
 	files   map[catalog.Digest]catalog.Packed // valid files in the blobs directory
@@ -90,16 +93,28 @@ const (
 	doIdentity = "restore the file, or move the data directory aside and join as a new node"
 )
 
-func (c *fsck) run(ctx context.Context) (err error) {
+func (c *fsck) run(ctx context.Context) error {
+	if err := c.checkAll(ctx); err != nil || !c.cfg.Repair {
+		return err
+	}
+	if err := c.repairBlobs(); err != nil {
+		return err
+	}
+	return c.repairCounters(ctx)
+}
+
+func (c *fsck) checkAll(ctx context.Context) (err error) {
 	node, err := c.identity()
 	if err != nil {
 		return err
 	}
-	if err := c.runCheck("catalog", c.catalog); err != nil {
+	defer func() {
+		if c.fsm != nil {
+			err = errors.Join(err, c.fsm.Close())
+		}
+	}()
+	if err := c.runCheck("catalog", func() error { return c.catalog(ctx) }); err != nil {
 		return err
-	}
-	if c.fsm != nil {
-		defer func() { err = errors.Join(err, c.fsm.Close()) }()
 	}
 	if err := c.runCheck("log", func() error { return c.log(ctx) }); err != nil {
 		return err
@@ -107,13 +122,7 @@ func (c *fsck) run(ctx context.Context) (err error) {
 	if err := c.runCheck("index", func() error { return c.blobs(ctx) }); err != nil {
 		return err
 	}
-	if err := c.runCheck("catalog", func() error { return c.compare(ctx, node) }); err != nil {
-		return err
-	}
-	if c.cfg.Repair {
-		return c.repair()
-	}
-	return nil
+	return c.runCheck("catalog", func() error { return c.compare(ctx, node) })
 }
 
 // runCheck runs one check. A damaged file may make its reader panic, or end before a page to which it refers. Then runCheck
@@ -147,32 +156,6 @@ func (c *fsck) identity() (catalog.NodeID, error) {
 	return c.report.Node, nil
 }
 
-// catalog opens fsm.db and checks its pages.
-func (c *fsck) catalog() error {
-	fsm, err := raftfsm.OpenReadOnly(c.path("fsm.db"))
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && c.report.ClusterID == "":
-		return nil // the node was never in a cluster
-	case errors.Is(err, bolt.ErrTimeout), errors.Is(err, raftfsm.ErrVersion):
-		return err
-	case err != nil:
-		c.add(api.FsckProblem{Check: "catalog", Found: err.Error(), Do: doRejoin})
-		return nil
-	}
-	c.fsm = fsm
-	info := fsm.Info()
-	c.report.Applied = info.AppliedIndex
-	if info.ClusterID != "" && info.ClusterID != c.report.ClusterID {
-		c.add(api.FsckProblem{Check: "identity", Do: doIdentity,
-			Found: fmt.Sprintf("cluster-id says %q, but the catalog belongs to cluster %s", c.report.ClusterID, info.ClusterID)})
-	}
-	faults, err := fsm.CheckPages()
-	for _, f := range faults {
-		c.add(api.FsckProblem{Check: "catalog", Found: f, Do: doRejoin})
-	}
-	return err
-}
-
 // log reads the newest snapshot and every entry of the raft log. Like a node at its start, it compares their indexes with
 // the catalog.
 func (c *fsck) log(ctx context.Context) error {
@@ -191,6 +174,10 @@ func (c *fsck) log(ctx context.Context) error {
 		return nil
 	}
 	defer store.Close()
+	if err := store.CheckPages(); err != nil {
+		bad("%v", err)
+		return nil
+	}
 	if err := c.snapshot(store.Snapshots, bad); err != nil {
 		return err
 	}
@@ -324,6 +311,9 @@ func (c *fsck) compare(ctx context.Context, node catalog.NodeID) error {
 	known := map[catalog.Digest]bool{}
 	for after, more := (catalog.Digest{}), true; more; {
 		page, err := c.fsm.Blobs(after, 1000)
+		if errors.Is(err, schema.ErrDamaged) {
+			return nil // the check of the catalog has reported it
+		}
 		if err != nil {
 			return err
 		}
@@ -359,8 +349,8 @@ func (c *fsck) checkCopy(b catalog.Blob) {
 	}
 }
 
-// repair moves damaged files to quarantine, and builds the index from the other files.
-func (c *fsck) repair() error {
+// repairBlobs moves damaged files to quarantine, and builds the index from the other files.
+func (c *fsck) repairBlobs() error {
 	if len(c.damaged) == 0 && c.report.Unindexed == 0 && !c.rebuild {
 		return nil
 	}

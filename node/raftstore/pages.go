@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -31,6 +32,9 @@ type pageWalk struct {
 	end  uint64 // number of pages in use
 	seen map[uint64]bool
 }
+
+// CheckPages returns an error that wraps ErrDamaged if Open would reject the log. The store must be from OpenReadOnly.
+func (s *Store) CheckPages() error { return checkPages(filepath.Join(s.dir, logFile)) }
 
 // checkPages checks all pages of the log before bbolt reads them. When bbolt opens a file without a freelist, it reads all
 // pages in a goroutine. A damaged page would make this goroutine end the process or run for hours. A missing or empty file

@@ -43,11 +43,19 @@ func (s *Service) checkedSnapshot(ctx context.Context, at time.Time) (*backup.Wr
 	}
 	if errors.Is(err, schema.ErrDamaged) && s.catalogCorruption() == nil {
 		s.failedCheck.Store(&err)
-		s.SetAlarm(catalog.AlarmDiverged, catalog.Text(err)+"; this node cannot save backups: replace it, or restore from a backup if it is the only node")
+		s.SetAlarm(catalog.AlarmDiverged, CorruptionAlarm(err))
 		// With enough members, comparing their rows stops this node. A rejection means that a comparison has just run.
 		_, _ = s.Cluster.Propose(ctx, raftfsm.CheckContents{})
 	}
 	return nil, err
+}
+
+// CorruptionAlarm returns the text of the alarm for a catalog that has failed a check with err.
+func CorruptionAlarm(err error) string {
+	if errors.Is(err, raftfsm.ErrMiscounted) {
+		return catalog.Text(err) + "; no package is lost, but backups may fail: " + raftfsm.AdviceOnMiscount
+	}
+	return catalog.Text(err) + "; this node cannot save backups: replace it, or restore from a backup if it is the only node"
 }
 
 // reserveUnpackSpace reserves disk space for unpacking a saved catalog, which is about as large as this node's own.

@@ -31,7 +31,7 @@ func (s *Service) notBackingUp(b catalog.Bucket) *api.NotBackingUp {
 	case b.URL == "":
 		return nil
 	case corruption != nil && s.leading.Load():
-		state = s.adviseOnCorruption(b)
+		state = s.adviseOnCorruption(b, corruption)
 	case state != nil:
 		s.adviseOnOtherBackups(b, state)
 	case conflict != nil:
@@ -57,12 +57,15 @@ func (s *Service) noteConflict(err error) {
 	}
 }
 
-// adviseOnCorruption returns the state for a leader whose catalog is corrupt. It recommends transferring leadership, or restoring
-// a backup if this is the only node.
-func (s *Service) adviseOnCorruption(b catalog.Bucket) *api.NotBackingUp {
+// adviseOnCorruption returns the state for a leader whose catalog is corrupt. It recommends transferring leadership, or a repair or
+// restore if this is the only node.
+func (s *Service) adviseOnCorruption(b catalog.Bucket, corruption error) *api.NotBackingUp {
 	reason := "the catalog on node " + s.Members.NameOf(s.Self) + " is corrupt"
 	if len(s.Members.Others()) > 0 { // their catalogs have every push, and a backup may not
 		return &api.NotBackingUp{Reason: reason, Before: "make sure that the other nodes are running", Command: "symkeep cluster transfer-leader"}
+	}
+	if errors.Is(corruption, raftfsm.ErrMiscounted) {
+		return &api.NotBackingUp{Reason: reason, Before: "stop the node", Command: `symkeep fsck --repair --data-dir "` + s.Blobs.Dir() + `"`}
 	}
 	return &api.NotBackingUp{Reason: reason, Command: s.restoreCommand(b),
 		Before: "download any builds pushed since the last backup, stop the node and keep its data directory"}

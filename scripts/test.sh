@@ -29,7 +29,7 @@ sequential='^symkeep/node/(retention|statistics)$'
 clusters='^TestThreeNodes$'
 
 # These tests in the node package only reach their full length without the race detector.
-simulations='^Test(BucketMonths|ReleaseYears)$'
+simulations='^Test(BucketFailingRequests|BucketMonths|ReleaseYears)$'
 
 # These packages start first, so that no processor waits for one of them at the end.
 longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'

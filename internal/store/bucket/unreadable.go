@@ -43,11 +43,11 @@ func mayBeCorruption(err error) bool {
 	return errors.Is(f, ErrUnavailable) && !errors.Is(f, errThrottled)
 }
 
-// recheck repeats a request that has failed with err. It returns ErrUnreadable if every attempt fails while every read of another
-// object succeeds. Otherwise it returns the result of the last attempt.
+// recheck repeats a request that has failed with err. It returns ErrUnreadable if the object is known to exist, and every attempt
+// fails while every read of another object succeeds. Otherwise it returns the result of the last attempt.
 func (b *Bucket) recheck(ctx context.Context, key string, request func() error, err error) error {
 	control := b.findControl(ctx, key)
-	if control == "" {
+	if control == "" || !b.isListed(ctx, key) {
 		return err
 	}
 	failureTime := minFailureTime
@@ -66,6 +66,18 @@ func (b *Bucket) recheck(ctx context.Context, key string, request func() error, 
 	}
 	b.reads.sawUnreadable.Store(true)
 	return &failure{ErrUnreadable, "the object is corrupt: reading it keeps failing while other objects can be read (" + classify(err).text + ")"}
+}
+
+// isListed reports whether a listing shows the object. A failed read doesn't prove that it exists, because the response "no such
+// key" can be truncated like any other.
+func (b *Bucket) isListed(ctx context.Context, key string) (listed bool) {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	_ = b.service.list(ctx, b.url.prefix+key, new(string), func(o Object) bool { // a failed listing shows nothing
+		listed = o.Key == b.url.prefix+key
+		return !listed
+	})
+	return listed
 }
 
 // findControl returns the key of another object that can be read now, or "" if there is none.

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -53,6 +54,31 @@ func TestUnreadableObject(t *testing.T) {
 			}
 		})
 	}
+}
+
+// truncatedMisses is a link on which the response "no such key" is always cut off.
+type truncatedMisses struct{ *buckettest.Memory }
+
+func (l truncatedMisses) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := l.Memory.RoundTrip(r)
+	if err == nil && resp.StatusCode == http.StatusNotFound {
+		resp.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
+	}
+	return resp, err
+}
+
+func TestMissingObjectIsNotUnreadable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, _ := bucket.Parse(buckettest.S3URL("http://127.0.0.1:1"))
+		b, err := bucket.Open(u, bucket.Access{CredentialsFile: buckettest.Credentials(t), Transport: truncatedMisses{buckettest.NewMemory()}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.Put(t.Context(), "object2", strings.NewReader("content"), 7)
+		if _, err := b.Stat(t.Context(), "object"); !errors.Is(err, bucket.ErrUnavailable) {
+			t.Errorf("Stat = %v, want ErrUnavailable", err)
+		}
+	})
 }
 
 func TestFullBucketAdvice(t *testing.T) {

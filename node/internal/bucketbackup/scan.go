@@ -25,7 +25,7 @@ const (
 type bucketScan struct {
 	*Service
 	store     *repo.Store
-	comparing bool // also look for unknown objects, and for objects that an operator has recovered
+	comparing bool // also look for unknown objects, and count lost blobs
 	deletes   bool // delete retired blobs immediately, which is safe only without a backup chain
 
 	checked uint64 // the count of a backup includes the losses up to this log index
@@ -88,7 +88,7 @@ func (v *bucketScan) reconcilePrefix(ctx context.Context, first byte) error {
 			} else {
 				err = v.verifyAndMark(ctx, row)
 			}
-		case v.comparing && found && len(row.Holders) == 0:
+		case found && len(row.Holders) == 0: // an operator may have recovered it, or its reads failed only for a while
 			err = v.verifyAndMark(ctx, row)
 		default:
 			err = v.countIfLost(row)

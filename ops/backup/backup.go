@@ -42,6 +42,8 @@ type result struct {
 	Gone         int64            `json:"gone,omitempty"` // not in --blobs either, and no member of the cluster has a copy any more
 	Lost         []catalog.Digest `json:"lost,omitempty"` // the first 1000 of those that are missing, damaged or not held
 
+	KeptEarlier bool `json:"kept_earlier,omitempty"` // save has not replaced the file, because blobs could not be copied
+
 	Feature   int      `json:"feature_level"`
 	Unchecked []string `json:"unchecked,omitempty"` // what verify has not looked at
 }

@@ -16,12 +16,19 @@ var (
 	WriteWhole = writeWhole
 	LeftAfter  = leftAfter
 	KeepPause  = keepPause
-	Record     = recordBackup
 )
+
+// Record records in dir that the backup in file uses it.
+func Record(ctx context.Context, dir, file string) error { return recordAs(ctx, dir, file, file) }
 
 // SaveFrom saves a server's catalog to a file.
 func SaveFrom(ctx context.Context, c *api.Client, file string) (backupfile.Info, error) {
-	return saveFrom(ctx, c, destination{file: file})
+	to := destination{file: file}
+	next, err := saveFrom(ctx, c, to)
+	if err != nil {
+		return next.Info, err
+	}
+	return next.Info, to.publish(ctx, next, 0)
 }
 
 // Keep brings one blob to a folder, and returns how many were brought, are lost in the cluster, and are missing.

@@ -1,15 +1,19 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/lazyre"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/watchdog"
 )
 
@@ -21,6 +25,15 @@ const leftAfter = 48 * time.Hour
 // durable. Others may write the same one meanwhile, as a backup does that begins while
 // the last one goes on: each has a temporary file of its own.
 func writeWhole(path string, write func(f *os.File) error) error {
+	tmp, err := writeTemporary(path, write)
+	if err != nil {
+		return err
+	}
+	return moveIntoPlace(tmp, path)
+}
+
+// writeTemporary writes and syncs a temporary file next to path, and returns its name.
+func writeTemporary(path string, write func(f *os.File) error) (string, error) {
 	left, err := filepath.Glob(path + ".*.tmp")
 	if err != nil {
 		left = nil // the name is a pattern of its own; nothing is tidied up then
@@ -33,20 +46,44 @@ func writeWhole(path string, write func(f *os.File) error) error {
 	tmp := temporaryName(path)
 	f, err := os.OpenFile(tmp, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
-		return err
+		return "", err
 	}
 	err = write(f)
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, durable.Remove(tmp))
+		return "", errors.Join(err, durable.Remove(tmp))
 	}
+	return tmp, nil
+}
+
+// moveIntoPlace replaces path with the file from writeTemporary.
+func moveIntoPlace(tmp, path string) error {
 	if err := durable.Rename(tmp, path); err != nil {
 		return errors.Join(err, durable.Remove(tmp))
 	}
 	return durable.Sync(filepath.Dir(path))
 }
+
+// keepFresh updates the modification time of a temporary file until stop is called, so that other saves don't take it for a
+// leftover. The first backup of a large cluster can take days.
+func keepFresh(tmp string) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var touching sync.WaitGroup
+	touching.Go(func() {
+		for sleep.For(ctx, time.Hour) {
+			_ = os.Chtimes(tmp, time.Time{}, time.Now()) // at worst the rename fails later
+		}
+	})
+	return func() {
+		cancel()
+		touching.Wait()
+	}
+}
+
+// temporarySuffix matches the names from temporaryName and checkBackup.
+var temporarySuffix = lazyre.New(`\.[0-9a-f]+\.tmp$`)
 
 func temporaryName(path string) string { return fmt.Sprintf("%s.%016x.tmp", path, rand.Uint64()) }
 

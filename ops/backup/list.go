@@ -95,7 +95,11 @@ func (r *run) listDirectory(ctx context.Context, dir string) (entries []catalog.
 		return nil, ops.Usage("%s contains no backup files: pass the directory of the FILE that you gave to `symkeep backup save`", dir)
 	}
 	for _, f := range files {
-		entries = append(entries, catalog.BackupEntry{Key: f.path, Saved: f.Created, Bytes: f.bytes, Feature: f.Feature, ClusterID: f.ClusterID})
+		missing, err := missingBlobs(f)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, catalog.BackupEntry{Key: f.path, Saved: f.Created, Bytes: f.bytes, MissingBlobs: missing, Feature: f.Feature, ClusterID: f.ClusterID})
 	}
 	return entries, err
 }

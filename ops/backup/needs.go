@@ -161,6 +161,9 @@ func (n *needs) keep(id, why string) error {
 // check returns an error if a file is a backup that the user should have named. Other folders than those of the named files may have
 // the backups of another cluster, so there it is only an error if the backup would lose a blob.
 func (n *needs) check(ctx context.Context, path string, depth int) error {
+	if temporarySuffix().MatchString(path) { // left by a save that was killed
+		return nil
+	}
 	st, err := os.Stat(path)
 	if err != nil || !localpath.IsFile(st) || slices.ContainsFunc(n.files, func(named os.FileInfo) bool { return os.SameFile(st, named) }) {
 		return nil

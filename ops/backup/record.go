@@ -56,6 +56,11 @@ func writeRecord(dir string, b catalogCopy) error {
 	if err != nil {
 		return err
 	}
+	return writeRecordFor(dir, b, file)
+}
+
+// writeRecordFor is writeRecord for a backup that is or will be at the real path file.
+func writeRecordFor(dir string, b catalogCopy, file string) error {
 	r := record{File: file, Cluster: b.cluster, Saved: b.saved, path: filepath.Join(dir, recordsName, b.id+recordSuffix)}
 	if err := os.MkdirAll(filepath.Dir(r.path), 0o755); err != nil {
 		return err

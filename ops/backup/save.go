@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/watchdog"
 	"symkeep/ops"
 	"symkeep/raftfsm"
@@ -28,8 +29,8 @@ func saveCommand(env ops.Env) *cobra.Command {
 		Use:   "save FILE",
 		Short: "back up a running cluster's catalog to a file and its blobs to a directory",
 		Long: "Back up a running cluster to local storage. FILE receives the catalog, including every change that\n" +
-			"the cluster has acknowledged. It is created or replaced only once the backup is complete and\n" +
-			"synced to disk. You can use any node as --server.\n\n" +
+			"the cluster has acknowledged. It is replaced only once the backup is complete and synced to disk,\n" +
+			"apart from blobs that the cluster has lost. You can use any node as --server.\n\n" +
 			"Add --blobs to back up the symbol files too. Without them, the backup cannot help if the nodes'\n" +
 			"disks are lost. Blobs are stored as DIR/ab/cd/DIGEST, and those that already exist with the right\n" +
 			"size are skipped without being read. This lets many backups share one directory, and lets an\n" +
@@ -57,21 +58,14 @@ func (r *run) save(ctx context.Context, to destination, reread bool) error {
 		return ops.Usage("%s: the directory %s does not exist: create it first", file, folder)
 	}
 	out := result{File: file}
-	info, err := r.saveCatalog(ctx, to)
+	next, err := r.saveCatalog(ctx, to)
 	if err != nil {
 		return err
 	}
-	out.describe(info)
+	defer os.Remove(next.path) // unless it was published
+	out.describe(next.Info)
 	if dir != "" {
-		clients, err := r.Dial()
-		if err != nil {
-			return err
-		}
-		defer func() {
-			for _, c := range clients {
-				c.Close()
-			}
-		}()
+		defer keepFresh(next.path)()
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
@@ -80,39 +74,86 @@ func (r *run) save(ctx context.Context, to destination, reread bool) error {
 			return err
 		}
 		defer unlock()
-		if err := recordBackup(ctx, dir, file); err != nil {
-			return fmt.Errorf("could not record the backup in %s: %w", dir, err)
-		}
-		keep := &keeper{clients: clients, dir: dir, env: r.env, bySize: !reread, out: &out}
-		if err := keep.all(ctx, file); err != nil {
+		if err := r.saveBlobs(ctx, to, next, reread, &out); err != nil {
 			return err
 		}
 	}
 	out.OK = len(out.Lost) == 0
+	if _, err := readHeader(ctx, file); err == nil && !out.OK { // another attempt may be complete, unlike with blobs that the cluster has lost
+		out.KeptEarlier = true
+	} else if err := to.publish(ctx, next, out.Gone+out.Missing+out.Damaged); err != nil {
+		return err
+	}
 	if out.OK && out.Gone == 0 && dir != "" {
 		r.reportSaved(ctx)
 	}
-	return r.finish(out, func(w io.Writer) error {
-		fmt.Fprintf(w, "%s: catalog of cluster %s at index %d, %s; it needs %s, %s\n", file, out.ClusterID, out.Index,
-			render.Size(out.Bytes), render.Count(out.Blobs, "blob"), render.Size(out.BlobBytes))
-		if dir == "" {
-			return nil
-		}
-		_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), render.Size(out.FetchedBytes), out.There)
-		if out.Gone > 0 {
-			fmt.Fprintf(w, "%s cannot be saved because no node has a copy anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
-		}
-		return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the bucket, for cold files) are reachable, and run the command again"))
-	})
+	return r.finish(out, func(w io.Writer) error { return writeSaved(w, out, dir) })
 }
 
-// recordBackup records in dir that the backup in file uses it.
-func recordBackup(ctx context.Context, dir, file string) error {
-	saved, err := readBackups(ctx, file)
+// saveBlobs copies the blobs of the unpublished backup next, and counts them in out.
+func (r *run) saveBlobs(ctx context.Context, to destination, next savedFile, reread bool, out *result) error {
+	clients, err := r.Dial()
 	if err != nil {
 		return err
 	}
-	return writeRecord(dir, saved[0])
+	defer func() {
+		for _, c := range clients {
+			c.Close()
+		}
+	}()
+	if err := recordAs(ctx, to.blobs, next.path, to.file); err != nil {
+		return fmt.Errorf("could not record the backup in %s: %w", to.blobs, err)
+	}
+	keep := &keeper{clients: clients, dir: to.blobs, env: r.env, bySize: !reread, out: out}
+	return keep.all(ctx, next.path)
+}
+
+// publish replaces d.file with the backup next, which lacks so many blobs.
+func (d destination) publish(ctx context.Context, next savedFile, missing int64) error {
+	folder := filepath.Dir(d.file)
+	if missing > 0 {
+		if err := noteIncomplete(folder, next.Info, missing); err != nil {
+			return err
+		}
+	}
+	if err := d.checkOverwrite(ctx, next); err != nil { // again, because copying the blobs may have taken hours
+		return err
+	}
+	if err := moveIntoPlace(next.path, d.file); err != nil {
+		return err
+	}
+	removeOldNotes(ctx, folder)
+	return nil
+}
+
+func writeSaved(w io.Writer, out result, dir string) error {
+	if out.KeptEarlier {
+		fmt.Fprintf(w, "%s still contains the earlier backup, because the new one is incomplete; to keep an incomplete backup, save to a new file\n", out.File)
+	} else {
+		fmt.Fprintf(w, "%s: catalog of cluster %s at index %d, %s; it needs %s, %s\n", out.File, out.ClusterID, out.Index,
+			render.Size(out.Bytes), render.Count(out.Blobs, "blob"), render.Size(out.BlobBytes))
+	}
+	if dir == "" {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), render.Size(out.FetchedBytes), out.There)
+	if out.Gone > 0 {
+		fmt.Fprintf(w, "%s cannot be saved because no node has a copy anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
+	}
+	return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the bucket, for cold files) are reachable, and run the command again"))
+}
+
+// recordAs records in dir that the backup in the file from uses it, and will be moved to the path to, in the same folder.
+func recordAs(ctx context.Context, dir, from, to string) error {
+	saved, err := readBackups(ctx, from)
+	if err != nil {
+		return err
+	}
+	resolved, err := localpath.Real(from)
+	if err != nil {
+		return err
+	}
+	return writeRecordFor(dir, saved[0], filepath.Join(filepath.Dir(resolved), filepath.Base(to)))
 }
 
 func isFolder(path string) bool {
@@ -120,38 +161,38 @@ func isFolder(path string) bool {
 	return err == nil && st.IsDir()
 }
 
-// saveCatalog takes the backup file from the first server that gives a whole one.
-func (r *run) saveCatalog(ctx context.Context, to destination) (info backupfile.Info, err error) {
+// saveCatalog downloads the backup file from the first server that gives a whole one, into a temporary file next to to.file.
+func (r *run) saveCatalog(ctx context.Context, to destination) (next savedFile, err error) {
 	err = r.Try(ctx, 0, func(ctx context.Context, c *api.Client) (bool, error) {
-		info, err = saveFrom(ctx, c, to)
+		next, err = saveFrom(ctx, c, to)
 		if err != nil && !errors.As(err, new(*fs.PathError)) { // no server is to blame for the file
 			err = fmt.Errorf("%s: %w", c.Base(), err)
 		}
 		return true, err
 	})
-	return info, err
+	return next, err
 }
 
-func saveFrom(ctx context.Context, c *api.Client, to destination) (info backupfile.Info, err error) {
+func saveFrom(ctx context.Context, c *api.Client, to destination) (next savedFile, err error) {
 	downloading, dog := watchdog.Start(ctx, stallTime)
 	defer dog.Stop()
 	body, _, err := c.Backup(downloading)
 	if err != nil {
-		return info, stallAsUnavailable(dog.Explain(err))
+		return next, stallAsUnavailable(dog.Explain(err))
 	}
 	defer body.Close()
-	err = writeWhole(to.file, func(f *os.File) error {
-		info, err = checkBackup(ctx, io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), to.file)
+	next.path, err = writeTemporary(to.file, func(f *os.File) error {
+		next.Info, err = checkBackup(ctx, io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), to.file)
+		if errors.Is(err, raftfsm.ErrMiscounted) {
+			err = fmt.Errorf("%w: %s", err, raftfsm.AdviceOnMiscount)
+		}
 		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // truncated or corrupt: another server may do better
 			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
 		}
 		if err != nil {
 			return err
 		}
-		if err := f.Sync(); err != nil { // first, so that the rename follows the check immediately
-			return err
-		}
-		return to.checkOverwrite(ctx, savedFile{Info: info, path: f.Name()})
+		return to.checkOverwrite(ctx, savedFile{Info: next.Info, path: f.Name()})
 	})
-	return info, err
+	return next, err
 }

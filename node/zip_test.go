@@ -3,6 +3,7 @@ package node
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -120,6 +121,38 @@ func TestZipOnlyOfGoodPackages(t *testing.T) {
 			if status, body := n.get(zipPath(id)); status != http.StatusConflict || !strings.Contains(string(body), "is "+state) {
 				t.Errorf("zip of a %s package = %d %.200q, want 409", state, status, body)
 			}
+		}
+	})
+}
+
+// TestZipForHTTP10 expects a body without chunks, and a reset if it cannot be completed.
+func TestZipForHTTP10(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n, last := startCluster(t, 1)[0], breakpad(2, 100)
+		id := n.push("app", breakpad(1, 100_000), last)
+		download := func(method string) (head, body []byte, err error) {
+			conn, err := testNet.DialContext(t.Context(), "tcp", n.httpAdvertised)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			fmt.Fprintf(conn, "%s %s HTTP/1.0\r\nHost: %s\r\n\r\n", method, zipPath(id), n.httpAdvertised)
+			response, err := io.ReadAll(conn)
+			head, body, _ = bytes.Cut(response, []byte("\r\n\r\n"))
+			return head, body, err
+		}
+		_, want := n.get(zipPath(id))
+		for range 40 { // more than may run at once
+			if head, body, err := download("HEAD"); err != nil || !bytes.Contains(head, []byte(" 200 ")) || len(body) > 0 {
+				t.Fatalf("HEAD = %q with %d bytes, %v, want 200 without a body", head, len(body), err)
+			}
+		}
+		if head, body, err := download("GET"); err != nil || bytes.Contains(head, []byte("chunked")) || !bytes.Equal(body, want) {
+			t.Errorf("GET = %q with %d bytes, %v, want the %d bytes of the archive", head, len(body), err, len(want))
+		}
+		n.blobs.Quarantine(last.digest(), "lost")
+		if _, body, err := download("GET"); err == nil {
+			t.Errorf("an incomplete download ends normally after %d bytes", len(body))
 		}
 	})
 }

@@ -215,6 +215,9 @@ func (s *Server) handle(f fasthttp.RequestHandler) {
 			s.conns.AfterHandler(rc)
 		}()
 		f(rc)
+		if needsUnchunked(rc) {
+			sendUnchunked(rc)
+		}
 	}
 }
 

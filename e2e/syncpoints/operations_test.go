@@ -1,0 +1,200 @@
+//go:build linux
+
+package syncpoints_test
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/node/raftstore"
+)
+
+// An operation prepares a cluster, and arms the injector while it does one thing.
+type operation struct {
+	name string
+	run  func(*trial)
+
+	sampled  bool // the quick test may choose it
+	parallel int  // trials at a time, if not the default
+}
+
+var operations = []operation{
+	{name: "first-start", run: firstStart, sampled: true},
+	{name: "first-start-of-three", run: firstStartOfThree},
+	{name: "push", run: push, sampled: true},
+	{name: "purge", run: purge, sampled: true},
+	{name: "snapshot", run: takeSnapshot, parallel: 16}, // its nodes mostly wait
+	{name: "snapshot-from-leader", run: receiveSnapshot, sampled: true},
+	{name: "backup", run: saveBackup, sampled: true},
+	{name: "restore", run: restoreBackup, sampled: true},
+	{name: "restore-from-bucket", run: restoreFromBucket},
+}
+
+// startWithPackage starts a node, and pushes a package that must survive whatever follows.
+func (tr *trial) startWithPackage(n *node) *node {
+	n.start()
+	tr.awaitReady()
+	tr.push("before")
+	return n
+}
+
+func firstStart(tr *trial) {
+	tr.injector.arm("")
+	tr.addVictim("first").start()
+	tr.awaitReady()
+}
+
+// firstStartOfThree interrupts the node that creates the cluster, because its name sorts first.
+func firstStartOfThree(tr *trial) {
+	nodes := []*node{tr.addVictim("first"), tr.addNode("second"), tr.addNode("third")}
+	var join []string
+	for _, n := range nodes {
+		join = append(join, n.addrs.gossip)
+	}
+	tr.injector.arm("")
+	for _, n := range nodes {
+		n.flags = []string{"--bootstrap-expect", "3", "--join", strings.Join(join, ",")}
+		n.start()
+	}
+	tr.awaitReady()
+}
+
+func push(tr *trial) {
+	tr.startWithPackage(tr.addVictim("first"))
+	tr.injector.arm("")
+	tr.push("interrupted")
+}
+
+// purge ends when the files have left the disk.
+func purge(tr *trial) {
+	n := tr.startWithPackage(tr.addVictim("first"))
+	kept := tr.served
+	tr.purged = tr.push("secret")
+	tr.served = kept
+	tr.injector.arm("")
+	tr.await(func() error { // a repeated purge fails if the first one has taken effect, so the lookup decides
+		tr.awaitReady()
+		if _, err := n.get(tr.purged[0].lookup, 0); isNotFound(err) || tr.runOnce(false, "package", "purge", "shop", "secret", "--yes", "--server", n.url()) {
+			return nil
+		}
+		return errors.New("the purge keeps failing")
+	})
+	for _, s := range tr.purged {
+		tr.await(func() error {
+			path := blobstore.PathIn(n.path("blobs"), catalog.Digest(sha256.Sum256(s.content)))
+			if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+				return fmt.Errorf("the purged file %s still exists", path)
+			}
+			return nil
+		})
+	}
+}
+
+// takeSnapshot makes the log long enough for Raft to take a snapshot and truncate the log. The node then has to start from the result.
+func takeSnapshot(tr *trial) {
+	n := tr.startWithPackage(tr.addVictim("first"))
+	n.stop()
+	if err := appendNoops(n.path("raft"), 33_000); err != nil {
+		tr.t.Fatal(err)
+	}
+	tr.injector.arm("raft/snapshots/")
+	n.start()
+	tr.await(func() error {
+		if finished, _ := filepath.Glob(n.path("raft", "snapshots", "*[0-9]")); len(finished) == 0 && !tr.injector.hasHit() {
+			return errors.New("the node has taken no snapshot")
+		}
+		return nil
+	})
+	time.Sleep(time.Second) // for the truncation, which cannot be observed from outside
+	tr.injector.disarm()
+	tr.awaitReady()
+	n.stop()
+	n.start()
+}
+
+func appendNoops(raftDir string, count int) (err error) {
+	store, err := raftstore.Open(raftDir, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	index, err := store.LastIndex()
+	if err != nil {
+		return err
+	}
+	var last raft.Log
+	if err := store.ReadEntry(index, &last); err != nil {
+		return err
+	}
+	entries := make([]*raft.Log, count)
+	for i := range entries {
+		entries[i] = &raft.Log{Index: last.Index + 1 + uint64(i), Term: last.Term, Type: raft.LogNoop}
+	}
+	return store.StoreLogs(entries)
+}
+
+// loseCluster leaves only a backup of a cluster with one package.
+func (tr *trial) loseCluster() {
+	tr.startWithPackage(tr.addNode("lost"))
+	tr.mustRun(tr.saveArgs()...)
+	tr.stopCluster()
+}
+
+// receiveSnapshot joins a restored cluster, whose leader has no log from before the restore.
+func receiveSnapshot(tr *trial) {
+	tr.loseCluster()
+	tr.mustRun(restoreArgs("first")...)
+	leader := tr.addNode("first").start()
+	tr.awaitReady()
+	follower := tr.addVictim("second")
+	follower.flags = []string{"--join", leader.addrs.gossip}
+	tr.injector.arm("raft/snapshots/")
+	follower.start()
+	tr.awaitReady()
+}
+
+// saveBackup also expects that the file is a complete backup at all times.
+func saveBackup(tr *trial) {
+	tr.startWithPackage(tr.addNode("first"))
+	tr.mustRun(tr.saveArgs()...)
+	tr.push("newer")
+	tr.injector.arm("")
+	tr.runOnce(true, tr.saveArgs()...)
+	tr.mustRun("backup", "verify", "symkeep.bak", "--blobs", "blobs")
+	tr.mustRun("backup", "prune", "symkeep.bak", "--blobs", "blobs", "--yes")
+}
+
+func restoreBackup(tr *trial) {
+	tr.loseCluster()
+	tr.injector.arm("")
+	tr.run(true, restoreArgs("first")...)
+	tr.addNode("first").start()
+}
+
+// restoreFromBucket starts a node with --restore-from.
+func restoreFromBucket(tr *trial) {
+	bucket := buckettest.Double(tr.t)
+	access := []string{"--bucket-credentials-file", bucket.CredentialsFile}
+	lost := tr.addNode("lost")
+	lost.flags = access
+	tr.startWithPackage(lost)
+	tr.mustRun("bucket", "set", bucket.URL, "--server", lost.url())
+	tr.mustRun("bucket", "backup", "--server", lost.url())
+	tr.stopCluster()
+	n := tr.addVictim("first")
+	n.flags = append(access, "--restore-from", bucket.URL)
+	tr.injector.arm("")
+	n.start()
+	tr.awaitReady()
+}

@@ -1,6 +1,9 @@
 package raftstore
 
 import (
+	"errors"
+	"fmt"
+
 	"github.com/hashicorp/raft"
 
 	"symkeep/raftfsm"
@@ -52,4 +55,23 @@ func (s *Store) writeSnapshot(fsm *raftfsm.FSM, meta raft.SnapshotMeta) error {
 		return err
 	}
 	return snap.Persist(sink)
+}
+
+// MatchSnapshot lets r accept entries that directly follow its snapshot. Call it before r gets the request.
+//
+// Raft 1.7 looks for the previous entry only in the log, unless the log ends there. So if a follower has stored entries after a
+// snapshot from the leader, but its response was lost, it rejects them when they come again, and gets the same snapshot forever.
+// If the snapshot ends with the previous entry, the check has passed, and MatchSnapshot removes it from the request.
+func (s *Store) MatchSnapshot(r *raft.Raft, request *raft.AppendEntriesRequest) {
+	previous := request.PrevLogEntry
+	if previous == 0 || previous != r.AppliedIndex() || previous == r.LastIndex() {
+		return
+	}
+	if err := s.GetLog(previous, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+		return // Raft can compare the entry; see also DropConflicting
+	}
+	stats := r.Stats()
+	if stats["last_snapshot_index"] == fmt.Sprint(previous) && stats["last_snapshot_term"] == fmt.Sprint(request.PrevLogTerm) {
+		request.PrevLogEntry, request.PrevLogTerm = 0, 0
+	}
 }

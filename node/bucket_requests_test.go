@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -258,8 +257,8 @@ func TestBucketColdFileReadableAgain(t *testing.T) {
 		m.server.FailReads(m.row(f).ObjectKey(), 0)
 		m.backUp()
 		m.backUp() // the first may have been running already
-		if _, body := m.get(f.lookup()); !bytes.Equal(body, f.bytes) {
-			t.Errorf("lookup after a backup = %q, want the file", body)
+		if row, run := m.row(f), m.fsm.Bucket().Upload; !row.InBucket || run.Lost > 0 {
+			t.Errorf("blob = %+v after the backup %+v, want it in the bucket", row, run)
 		}
 	})
 }

@@ -66,6 +66,13 @@ func (i *injector) hasHit() bool {
 	return i.hit
 }
 
+// count returns the number of syncs of a kind of file so far.
+func (i *injector) count(file string) int {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.counts[file]
+}
+
 // decide is a syncfault.Policy.
 func (i *injector) decide(call syncfault.Call) syscall.Errno {
 	i.mu.Lock()

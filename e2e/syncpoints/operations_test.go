@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -90,11 +89,16 @@ func purge(tr *trial) {
 		}
 		return errors.New("the purge keeps failing")
 	})
-	for _, s := range tr.purged {
-		tr.await(func() error {
-			path := blobstore.PathIn(n.path("blobs"), catalog.Digest(sha256.Sum256(s.content)))
-			if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
-				return fmt.Errorf("the purged file %s still exists", path)
+	n.awaitBlobs(tr.purged, false)
+}
+
+// awaitBlobs waits until the files are on the disk of the node, or until they are gone.
+func (n *node) awaitBlobs(symbols []symbol, wantStored bool) {
+	for _, s := range symbols {
+		path := blobstore.PathIn(n.path("blobs"), catalog.Digest(sha256.Sum256(s.content)))
+		n.trial.await(func() error {
+			if _, err := os.Stat(path); (err == nil) != wantStored {
+				return fmt.Errorf("%s: error %v, want a file: %t", path, err, wantStored)
 			}
 			return nil
 		})
@@ -116,7 +120,14 @@ func takeSnapshot(tr *trial) {
 		}
 		return nil
 	})
-	time.Sleep(time.Second) // for the truncation, which cannot be observed from outside
+	const logFile = "first/raft/raft.db"
+	wanted := tr.injector.count(logFile) + 4 // two commits, because a tick may come before the truncation
+	tr.await(func() error {
+		if tr.injector.count(logFile) < wanted && !tr.injector.hasHit() {
+			return errors.New("the node has not truncated its log")
+		}
+		return nil
+	})
 	tr.injector.disarm()
 	tr.awaitReady()
 	n.stop()
@@ -161,6 +172,7 @@ func receiveSnapshot(tr *trial) {
 	follower.flags = []string{"--join", leader.addrs.gossip}
 	tr.injector.arm("raft/snapshots/")
 	follower.start()
+	follower.awaitBlobs(tr.served, true)
 	tr.awaitReady()
 }
 

@@ -102,20 +102,30 @@ func Voter(id catalog.NodeID, addr string) raft.Server {
 	return raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(addr)}
 }
 
-// Bootstrap writes the first entry of the log under dir, which makes voter the only server. It does nothing if the log has
-// entries.
+// Bootstrap writes the first entry of the log under dir, which makes voter the only server. It does nothing if there are entries or
+// a snapshot.
 func Bootstrap(dir string, voter raft.Server, log *slog.Logger) error {
 	s, err := Open(dir, log)
 	if err != nil {
 		return err
 	}
+	return errors.Join(s.bootstrap(voter), s.Close())
+}
+
+// bootstrap also completes an interrupted attempt. Raft stores the term before the first entry, and refuses to bootstrap if it finds a
+// term, so that term must not count.
+func (s *Store) bootstrap(voter raft.Server) error {
+	withoutTerm := raft.NewInmemStore()
+	begun, err := raft.HasExistingState(s, withoutTerm, s.Snapshots)
+	if err != nil || begun {
+		return err
+	}
+	if err := s.SetUint64(termKey, 0); err != nil {
+		return err
+	}
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = voter.ID
-	err = raft.BootstrapCluster(cfg, s, s, s.Snapshots, nil, raft.Configuration{Servers: []raft.Server{voter}})
-	if errors.Is(err, raft.ErrCantBootstrap) {
-		err = nil
-	}
-	return errors.Join(err, s.Close())
+	return raft.BootstrapCluster(cfg, s, s, s.Snapshots, nil, raft.Configuration{Servers: []raft.Server{voter}})
 }
 
 // Reset replaces everything in the store by a snapshot of the catalog at index and term, with voter as the only server. It

@@ -42,6 +42,9 @@ type Runner struct {
 	Memory  int64    // bytes of resident memory that each process may use
 	TempDir string   // for temporary files; "" is the directory of the system
 
+	// ContainerMemory is the memory limit of the node's container or service, if Memory was derived from it.
+	ContainerMemory int64
+
 	// Budget is the memory that validations and index builds share. If it is nil, only Memory applies.
 	Budget *membudget.Budget
 
@@ -148,10 +151,14 @@ func (r Runner) memoryError(j job) error {
 	if r.capped {
 		return fmt.Errorf("%w: it %s", ErrDied, used)
 	}
-	if r.OverMemory != nil {
-		r.OverMemory(fmt.Sprintf("%s %s: restart the node with a larger --validator-memory", cmp.Or(j.subject, "validating a file"), used))
+	limit := "--validator-memory"
+	if r.ContainerMemory > 0 {
+		limit = fmt.Sprintf("the %d MiB memory limit of the node's container or service", r.ContainerMemory>>20)
 	}
-	return fmt.Errorf("%w: it %s: an operator can raise --validator-memory", ErrDied, used)
+	if r.OverMemory != nil {
+		r.OverMemory(fmt.Sprintf("%s %s: raise %s, and restart the node", cmp.Or(j.subject, "validating a file"), used, limit))
+	}
+	return fmt.Errorf("%w: it %s: an operator can raise %s", ErrDied, used, limit)
 }
 
 // A signalError says that a signal has ended a child that was within its limits.

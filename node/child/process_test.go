@@ -71,3 +71,15 @@ func TestProcess(t *testing.T) {
 		t.Errorf("run without a command = %v, want an error that is no death", err)
 	}
 }
+
+// TestMemoryAdviceInContainer expects advice about the container's limit, because a larger --validator-memory would get the node killed.
+func TestMemoryAdviceInContainer(t *testing.T) {
+	var alarm string
+	r := Runner{Memory: 128 << 20, ContainerMemory: 256 << 20, OverMemory: func(text string) { alarm = text }}
+	err := r.memoryError(job{})
+	for _, text := range []string{alarm, err.Error()} {
+		if !strings.Contains(text, "256 MiB memory limit of the node's container") || strings.Contains(text, "--validator-memory") {
+			t.Errorf("advice = %q", text)
+		}
+	}
+}

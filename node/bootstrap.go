@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"symkeep/node/internal/gossip"
 	"symkeep/node/internal/gossip/bootstrap"
 )
 
@@ -14,22 +15,40 @@ var ErrRestoreNeeded = errors.New("this node was chosen to restore the cluster")
 
 func (n *Node) newBootstrap() *bootstrap.Election {
 	return bootstrap.New(bootstrap.Config{
-		Expect: n.cfg.BootstrapExpect, Others: n.cfg.BootstrapCheck, Gossip: n.gossip, Logger: n.log,
+		Others: n.cfg.BootstrapCheck, Gossip: n.gossip, Logger: n.log,
 		Called: func() bool { return n.foreign.lately(time.Now()) },
 	})
 }
 
+// announceBootstrap adds this node's settings to its gossip metadata if it may create a cluster, or has created one that is still
+// waiting for its nodes.
+func (n *Node) announceBootstrap(m *gossip.Meta) error {
+	founding, err := n.id.IsFounding()
+	empty := n.id.Cluster == ""
+	if err != nil || n.cfg.BootstrapExpect == 0 || !empty && !founding {
+		return err
+	}
+	if empty {
+		m.Flags |= gossip.Bootstrapping
+	}
+	settings := bootstrap.Settings{Expect: n.cfg.BootstrapExpect, Restore: n.cfg.BootstrapRestore, RestoreFrom: n.cfg.BootstrapRestoreFrom, Cluster: n.cfg.Settings}
+	m.Bootstrap = settings.Announcement()
+	return nil
+}
+
 // runBootstrap creates the cluster if this node is chosen to.
 func (n *Node) runBootstrap(ctx context.Context) error {
-	if n.cfg.BootstrapExpect == 0 || n.ClusterID() != "" || !n.bootstrap.Await(ctx) {
+	if n.ClusterID() != "" {
+		return nil
+	}
+	if !n.bootstrap.Await(ctx) {
+		if n.cfg.BootstrapRestore && ctx.Err() == nil {
+			n.log.Info("joined an existing cluster, so --restore-from has no effect", "cluster", n.ClusterID())
+		}
 		return nil
 	}
 	if n.cfg.BootstrapRestore {
 		return ErrRestoreNeeded
 	}
-	id, err := n.id.BeginFounding()
-	if err != nil {
-		return err
-	}
-	return n.found(id)
+	return n.found()
 }

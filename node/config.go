@@ -38,12 +38,14 @@ type Config struct {
 	NewCluster Choice   // start a new cluster; automatic: see Node
 
 	// BootstrapExpect lets nodes with the same Join addresses create a cluster, once all those addresses lead to empty nodes and there are
-	// at least this many, including this node. The default, 0, only joins.
+	// at least this many, including this node. The cluster accepts pushes once that many have joined. The default, 0, only joins.
 	BootstrapExpect int
 	// BootstrapCheck lists further gossip addresses whose nodes must be empty too. A hostname that doesn't exist is ignored.
 	BootstrapCheck []string
 	// BootstrapRestore makes Run return ErrRestoreNeeded where BootstrapExpect would create an empty cluster.
 	BootstrapRestore bool
+	// BootstrapRestoreFrom identifies the backup for BootstrapRestore. Nodes create no cluster while they disagree about either.
+	BootstrapRestoreFrom string
 	// DefaultStandalone starts a single node with authentication, if it listens beyond loopback and no setting concerns a cluster.
 	DefaultStandalone bool
 	standalone        bool // DefaultStandalone applies
@@ -117,6 +119,7 @@ type Config struct {
 	// job that parses foreign files. There is no default: New refuses an empty command, but does not try to run it.
 	ValidatorCommand []string
 	ValidatorMemory  int64         // total bytes for validation and indexing, default 2 GiB
+	ContainerMemory  int64         // the container's memory limit if that has determined ValidatorMemory, for advice; otherwise 0
 	DrainTimeout     time.Duration // how long requests may finish at a stop, default 15 s
 
 	Disk DiskConfig

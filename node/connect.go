@@ -55,7 +55,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	})
 	n.packageCounter = statistics.New(n.fsm, n.log, func(ctx context.Context) (api.ClusterStatus, error) { return n.ClusterStatus(ctx) })
 	n.KeepUsageIn(filepath.Join(n.cfg.DataDir, "usage"))
-	n.ingester = ingest.New(ingest.Config{Self: n.id.Node, Catalog: n.fsm, Cluster: c, Store: n.blobs, Replicator: n.repl, Peers: n.peers, Logger: n.log, Refuses: n.refusesFiles})
+	n.ingester = ingest.New(ingest.Config{Self: n.id.Node, Catalog: n.fsm, Cluster: c, Store: n.blobs, Replicator: n.repl, Peers: n.peers, Logger: n.log, Refuses: n.refusesPushes})
 	n.tokenRegistry = tokens.New(tokens.Config{
 		Catalog: n.fsm, Cluster: c, Logger: n.log, Joined: n.leader.Joined, Leads: n.leader.Leads, SignIn: n.signIn,
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
@@ -77,7 +77,7 @@ func (n *Node) connectParts(c cluster.Client) {
 func (n *Node) connectChunks() {
 	n.chunks = chunks.New(chunks.Config{
 		Self: n.id.Node, Catalog: n.fsm, Store: n.blobs, Members: n.members, Peers: n.peers, Logger: n.log,
-		Refuses: n.refusesFiles, RenewLease: n.ingester.RenewLease,
+		Refuses: n.refusesPushes, RenewLease: n.ingester.RenewLease,
 	})
 }
 
@@ -90,7 +90,7 @@ func (n *Node) connectReports() {
 		ClusterID: n.ClusterID, RowDigests: n.rowDigests, Checked: n.validator.Checked, Uploads: n.Sessions,
 		Unconfirmed: n.unconfirmedError, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
 		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
-		Bootstrap: n.bootstrap.Waiting,
+		Bootstrap: n.bootstrap.Waiting, Founding: n.foundingError, LocalPorts: n.localPorts(),
 	}
 	if n.certificate != nil {
 		cfg.CertificateExpires = n.certificate.Expires
@@ -134,12 +134,18 @@ func (n *Node) refusesCommand(cmd raftfsm.Command) error {
 			return err
 		}
 	}
+	if _, acknowledges := cmd.(raftfsm.CommitPackage); acknowledges {
+		return n.refusesWhileFounding()
+	}
 	return n.roomFor(cmd)
 }
 
 // childRunner returns the runner of all child processes. A node in a container may write only to its data directory.
 func (n *Node) childRunner() child.Runner {
-	return child.Runner{Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, Budget: n.childMemory, TempDir: filepath.Join(n.cfg.DataDir, "tmp"), OverMemory: n.raiseMemoryAlarm}
+	return child.Runner{
+		Command: n.cfg.ValidatorCommand, Memory: n.cfg.ValidatorMemory, ContainerMemory: n.cfg.ContainerMemory, Budget: n.childMemory,
+		TempDir: filepath.Join(n.cfg.DataDir, "tmp"), OverMemory: n.raiseMemoryAlarm,
+	}
 }
 
 // raiseMemoryAlarm raises an alarm that stands until the node starts again, or an operator clears it.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"runtime"
+	"strings"
 
 	"symkeep/internal/catalog"
 )
@@ -26,6 +28,30 @@ func (n *Node) Access() (catalog.Access, error) {
 func (n *Node) Product(ctx context.Context, id catalog.PackageID) (string, error) {
 	p, err := n.FindPackage(ctx, id)
 	return p.Product, err
+}
+
+// localPorts returns a problem description if this node advertises an address to other hosts, but listens for other nodes only on
+// loopback. Such a node works as a single server, which is all that Windows supports.
+func (n *Node) localPorts() string {
+	if n.advertise.Host == "" || n.advertise.IsLoopback() || runtime.GOOS == "windows" {
+		return ""
+	}
+	var flags []string
+	for _, listener := range [][2]string{{"--peer-addr", n.cfg.PeerAddr}, {"--gossip-addr", n.cfg.GossipAddr}} {
+		if host, _, err := net.SplitHostPort(listener[1]); err == nil && catalog.IsLoopback(host) {
+			flags = append(flags, listener[0]+" "+listener[1])
+		}
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("it advertises %s, but other hosts cannot reach %s", n.advertise.Host, strings.Join(flags, " or "))
+}
+
+func (n *Node) warnOfLocalPorts() {
+	if problem := n.localPorts(); problem != "" {
+		n.log.Warn("nodes on other hosts cannot join this one: set --peer-addr and --gossip-addr to addresses that they can reach", "node", n.name, "err", problem)
+	}
 }
 
 // warnOfOpenPort warns the owner of a single node if other hosts can use it without a token. For nodes with a peer address

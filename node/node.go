@@ -197,7 +197,11 @@ func New(cfg Config) (n *Node, err error) {
 	if n.auditLog, err = audit.Open(cmp.Or(cfg.AuditLog, filepath.Join(cfg.DataDir, "audit.log")), n.name, n.log); err != nil {
 		return n, err
 	}
-	if n.gossip, err = gossip.New(n.gossipConfig()); err != nil {
+	gossipConfig := n.gossipConfig()
+	if err = n.announceBootstrap(&gossipConfig.Self); err != nil {
+		return n, err
+	}
+	if n.gossip, err = gossip.New(gossipConfig); err != nil {
 		return n, err
 	}
 	n.peers = peerapi.NewClient(n.peerDialer())
@@ -306,14 +310,10 @@ func (n *Node) runAddress(ctx context.Context) error {
 
 func (n *Node) gossipConfig() gossip.Config {
 	port, _ := strconv.ParseUint(n.advertise.Gossip, 10, 16) // 0 if there is none
-	var flags gossip.Flags
-	if n.cfg.BootstrapExpect > 0 && n.id.Cluster == "" {
-		flags = gossip.Bootstrapping
-	}
 	return gossip.Config{
 		Self: gossip.Meta{
 			NodeID: n.id.Node, ClusterID: n.id.Cluster, Name: n.name, PeerAddr: n.address.PeerAddr(n.peerAdvertised),
-			HTTPAddr: n.httpAdvertised, Zone: n.cfg.Zone, Version: n.cfg.Version, Flags: flags,
+			HTTPAddr: n.httpAdvertised, Zone: n.cfg.Zone, Version: n.cfg.Version,
 		},
 		BindAddr:  n.cfg.GossipAddr,
 		Advertise: netip.AddrPortFrom(n.address.IP(), uint16(port)),
@@ -371,6 +371,10 @@ func (n *Node) enter(cluster catalog.ClusterID) error {
 	if err := n.id.SetCluster(cluster); err != nil {
 		return err
 	}
+	founding, err := n.id.IsFounding()
+	if err != nil {
+		return err
+	}
 	worker, err := n.newNotifier(cluster)
 	if err != nil {
 		return err
@@ -385,20 +389,21 @@ func (n *Node) enter(cluster catalog.ClusterID) error {
 	n.rows.confirmed.Store(fresh || n.solelyVotes(c) || n.tooFewToCompare()) // nobody could contradict this node
 	n.cons, n.notifier = c, worker
 	n.leader.Start(c.raft)
-	close(n.entered)
-	return n.gossip.SetMeta(func(m *gossip.Meta) { m.ClusterID = cluster })
+	defer close(n.entered)
+	return n.gossip.SetMeta(func(m *gossip.Meta) {
+		m.ClusterID = cluster
+		if !founding {
+			m.Bootstrap = gossip.Bootstrap{}
+		}
+	})
 }
 
 // begin decides what a start means: go on with the cluster of the data directory,
 // found one, or wait to be let into one.
 func (n *Node) begin(ctx context.Context) error {
 	if id := n.ClusterID(); id != "" {
-		founding, err := n.id.IsFounding()
-		if err != nil {
+		if err := n.resumeFounding(); err != nil {
 			return err
-		}
-		if founding { // the last process ended on the way
-			return n.found(id)
 		}
 		if n.cfg.NewCluster == Yes {
 			n.log.Info("ignoring --new-cluster because the data directory already belongs to a cluster", "node", n.name)
@@ -416,30 +421,7 @@ func (n *Node) begin(ctx context.Context) error {
 		}
 		return nil
 	}
-	id, err := n.id.BeginFounding()
-	if err != nil {
-		return err
-	}
-	return n.found(id)
-}
-
-// found makes this node the first voter of a cluster. Until founded says so, a
-// crash on the way leaves it to the next start.
-func (n *Node) found(id catalog.ClusterID) error {
-	n.mu.Lock()
-	err := n.id.SetCluster(id)
-	n.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if err := raftstore.Bootstrap(n.raftDir(), raftstore.Voter(n.id.Node, n.peerAdvertised), n.log); err != nil {
-		return err
-	}
-	n.log.Info("creating a cluster", "node", n.name)
-	if err := n.id.EndFounding(); err != nil {
-		return err
-	}
-	return n.enter(id)
+	return n.found()
 }
 
 // Timings of members of another cluster that take this node for one of theirs.
@@ -561,7 +543,7 @@ func (n *Node) run(ctx context.Context) (err error) {
 	for _, work := range []func(context.Context) error{
 		n.leader.Suspended.Run, n.listener.Run, n.gossip.Run, n.runAddress, n.runElection, n.memberChanges.Run, n.runLeadership, n.validator.Run,
 		n.ingester.Run, n.runChanges, n.runPeerChanges, n.runReplication, n.runShares, n.runSettingsCheck, n.runDiskWatch, n.runDiskDuties, n.alarms.Run, n.runRowCheck, n.runTransferWatch, n.runElectionWatch, n.runMemberWatch, n.tokenRegistry.Run, n.RunMisses, n.RunStatistics, n.RunUses, n.releases.Run,
-		n.runBootstrap, n.runRolloutProbe, n.runCertificate, n.auditLog.Run, n.runNotifySetup, n.upstreams.Run, n.chunks.Run, n.symbols.Run, n.backups.Run,
+		n.runBootstrap, n.runFounding, n.runRolloutProbe, n.runCertificate, n.auditLog.Run, n.runNotifySetup, n.upstreams.Run, n.chunks.Run, n.symbols.Run, n.backups.Run,
 	} {
 		core.Go(func() error { return work(coreCtx) })
 	}
@@ -589,6 +571,7 @@ func (n *Node) run(ctx context.Context) (err error) {
 		return edge.Wait()
 	})
 	n.warnOfOpenPort()
+	n.warnOfLocalPorts()
 	n.log.Info("node runs", "node", n.name, "http", n.httpAdvertised, "peer", n.peerAdvertised, "gossip", n.gossip.Addr())
 	n.logWebAddress()
 	return core.Wait()

@@ -28,8 +28,8 @@ func fitMemory(cfg *node.Config, explicit bool) {
 	if limit == 0 {
 		return
 	}
-	if !explicit {
-		cfg.ValidatorMemory = validatorMemoryWithin(cfg.ValidatorMemory, limit)
+	if within := validatorMemoryWithin(cfg.ValidatorMemory, limit); !explicit && within < cfg.ValidatorMemory {
+		cfg.ValidatorMemory, cfg.ContainerMemory = within, limit
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(max(limit-cfg.ValidatorMemory, limit/2))

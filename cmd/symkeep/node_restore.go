@@ -21,11 +21,13 @@ const replaceRestoreFrom = "replace --restore-from with --join, or this node wil
 // runRestoredNode runs a node with --restore-from. It ignores the flag if the data directory belongs to a cluster, so that a service can
 // restart with the same flags.
 func runRestoredNode(ctx context.Context, url string, cfg node.Config) error {
-	if _, err := bucket.Parse(url); err != nil {
+	source, err := bucket.Parse(url)
+	if err != nil {
 		return ops.Usage("restore-from: %w", err)
 	}
 	cfg.DefaultStandalone = false
 	if cfg.BootstrapExpect != 0 {
+		cfg.BootstrapRestore, cfg.BootstrapRestoreFrom = true, source.String()
 		return runRestoringFounder(ctx, url, cfg)
 	}
 	if len(cfg.Join) > 0 {
@@ -47,7 +49,6 @@ func runRestoredNode(ctx context.Context, url string, cfg node.Config) error {
 // runRestoringFounder runs a node with both --restore-from and --bootstrap-expect. Only the node that would create the cluster restores it.
 // That node doesn't respond to the others during the restore, so they keep waiting.
 func runRestoringFounder(ctx context.Context, url string, cfg node.Config) error {
-	cfg.BootstrapRestore = true
 	if err := offline.AbandonRestore(cfg.DataDir); err != nil { // a cluster may have appeared since this node was chosen
 		return err
 	}

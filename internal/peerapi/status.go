@@ -80,6 +80,9 @@ type Check struct {
 
 	// ForeignSeeds has the node's join addresses that belong to another cluster. The node checks them if it is asked about itself.
 	ForeignSeeds map[string]catalog.ClusterID `json:"foreign_seeds,omitempty"`
+
+	// LocalPorts describes the ports that the node advertises to other hosts although it listens on loopback.
+	LocalPorts string `json:"local_ports,omitempty"`
 }
 
 // Ports of a member, as Check names them.

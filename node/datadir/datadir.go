@@ -23,7 +23,7 @@ import (
 const (
 	nodeFile     = "node-id"
 	clusterFile  = "cluster-id"
-	foundingFile = "founding" // contains the cluster id until the Raft log has its first entry
+	foundingFile = "founding" // contains the cluster ID until the Raft log has begun and the expected nodes have joined
 	divergedFile = "diverged" // contains the reason
 
 	// RestoringFile exists until a restore into the directory has finished. Until then no node starts on the directory.
@@ -96,8 +96,11 @@ func ReadCluster(dir string) (catalog.ClusterID, error) {
 	return catalog.ClusterID(id), err
 }
 
-// Write writes the ids of a new node into a directory that a restore has filled.
+// Write writes the IDs of a new node into a directory that a restore has filled, and records that the node founds the cluster.
 func Write(dir string, node catalog.NodeID, cluster catalog.ClusterID) error {
+	if err := writeLine(dir, foundingFile, string(cluster)); err != nil {
+		return err
+	}
 	if err := writeLine(dir, clusterFile, string(cluster)); err != nil {
 		return err
 	}
@@ -125,15 +128,19 @@ func (id *Identity) BeginFounding() (catalog.ClusterID, error) {
 	return catalog.ClusterID(c), writeLine(id.dir, foundingFile, c)
 }
 
-// IsFounding reports whether this node has begun to found its cluster, but has not recorded that the Raft log has its first
-// entry.
+// IsFounding reports whether this node has begun to found its cluster, but has not called EndFounding.
 func (id *Identity) IsFounding() (bool, error) {
 	c, err := readID(id.dir, foundingFile)
 	return c != "" && catalog.ClusterID(c) == id.Cluster, err
 }
 
-// EndFounding records that the Raft log has its first entry.
-func (id *Identity) EndFounding() error { return os.Remove(filepath.Join(id.dir, foundingFile)) }
+// EndFounding records that the cluster is complete.
+func (id *Identity) EndFounding() error {
+	if err := os.Remove(filepath.Join(id.dir, foundingFile)); err != nil {
+		return err
+	}
+	return durable.Sync(id.dir)
+}
 
 // MarkDiverged records that the catalog in this directory is wrong, and why. No node starts on the directory afterwards.
 func (id *Identity) MarkDiverged(reason string) error { return writeLine(id.dir, divergedFile, reason) }

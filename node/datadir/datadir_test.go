@@ -78,6 +78,17 @@ func TestFounding(t *testing.T) {
 	want("at the end", false)
 }
 
+// TestRestoreFounds expects that a restored node founds its cluster, so that it waits for the expected nodes too.
+func TestRestoreFounds(t *testing.T) {
+	dir := t.TempDir()
+	if err := datadir.Write(dir, another, cluster); err != nil {
+		t.Fatal(err)
+	}
+	if founding, err := open(t, dir).IsFounding(); !founding || err != nil {
+		t.Errorf("IsFounding() = %t, %v, want true", founding, err)
+	}
+}
+
 func TestDiverged(t *testing.T) {
 	dir := t.TempDir()
 	if err := open(t, dir).MarkDiverged("hash 1 instead of 2"); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -44,7 +43,7 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	views := r.askMembers(ctx)
 	in := inspection{
 		status: st, views: views, checks: r.askChecks(ctx, views), self: r.self,
-		settings: r.fsm.Settings(), layout: r.fsm.Layout(), now: fault.Now(),
+		settings: r.fsm.Settings(), layout: r.fsm.Layout(), now: fault.Now(), founding: r.foundingError(),
 	}
 	lost, err := r.lostBlobs(ctx)
 	if err != nil {
@@ -82,6 +81,7 @@ type inspection struct {
 	now      time.Time
 
 	cannotNotify string // see Config
+	founding     error  // see Config
 }
 
 // A checklist collects the results of one check.
@@ -118,6 +118,10 @@ func (in *inspection) report() api.CheckReport {
 }
 
 func (in *inspection) members(l *checklist) string {
+	if in.founding != nil {
+		const do = "check the other nodes' logs, --advertise and the firewall; if you want fewer nodes, restart them with a lower --bootstrap-expect"
+		l.add(api.CheckError, "", do, "%v", in.founding)
+	}
 	for i, v := range in.views {
 		s := in.status.Nodes[min(i, len(in.status.Nodes)-1)]
 		if v.answered {
@@ -154,10 +158,8 @@ func (in *inspection) isReachable(id catalog.NodeID) bool {
 	return false
 }
 
-// worksAlone reports whether the operator cannot add nodes, because clusters on Windows are not supported.
-func (in *inspection) worksAlone() bool {
-	return runtime.GOOS == "windows" && len(in.status.Nodes) == 1
-}
+// isSingleServer reports whether the cluster has one member. That is a supported setup, so its lack of redundancy is not a warning.
+func (in *inspection) isSingleServer() bool { return len(in.status.Nodes) == 1 }
 
 func (in *inspection) quorum(l *checklist) string {
 	voters, alive := 0, 0
@@ -178,8 +180,8 @@ func (in *inspection) quorum(l *checklist) string {
 	switch {
 	case spare < 0 || in.status.Leader == "":
 		l.add(api.CheckError, "", "start the voters that are down; if a majority is permanently lost, see `symkeep cluster recover`", "%d of %d voters are alive, but %d are needed: nothing can be pushed", alive, voters, need)
-	case in.worksAlone():
-		return "a Windows node runs standalone"
+	case in.isSingleServer():
+		return "this node runs standalone, so nothing is served while it is down"
 	case voters == 1 && len(in.status.Nodes) < 3:
 		l.add(api.CheckWarning, "", "add nodes until there are at least three", "1 voter: if it fails, nothing can be pushed")
 	case spare == 0:
@@ -258,6 +260,9 @@ func (in *inspection) ports(l *checklist) string {
 			l.add(api.CheckError, from.member.Name, "check the node's log", "the node cannot check its connections: %v", c.err)
 			continue
 		}
+		if c.LocalPorts != "" {
+			l.add(api.CheckWarning, from.member.Name, "set --peer-addr and --gossip-addr to addresses that other nodes can reach", "%s", c.LocalPorts)
+		}
 		for _, to := range in.views {
 			if !to.answered && !in.isReachable(to.member.ID) { // the check of members reports this node
 				continue
@@ -278,7 +283,10 @@ func (in *inspection) ports(l *checklist) string {
 			}
 		}
 	}
-	if connections == 0 && len(in.views) > 1 {
+	if in.isSingleServer() {
+		return "there is no other member to reach"
+	}
+	if connections == 0 {
 		return "no connections to check, because no other member is responding; if others are running, query them with --server"
 	}
 	return fmt.Sprintf("all responding members can reach each other, %d connections checked", connections)
@@ -369,7 +377,7 @@ func (in *inspection) tooFull(s api.NodeStatus) bool {
 
 func (in *inspection) layouts(l *checklist) string {
 	nodes := in.layout.Nodes
-	if replicas := in.settings.Replicas; replicas > len(nodes) && !in.worksAlone() {
+	if replicas := in.settings.Replicas; replicas > len(nodes) && !in.isSingleServer() {
 		do := fmt.Sprintf("add more nodes, or lower the number of replicas with `symkeep cluster layout plan --replicas %d`", max(len(nodes), 1))
 		l.add(api.CheckWarning, "", do, "each blob should have %d replicas, but only %s can store them", replicas, render.Count(len(nodes), "member"))
 	}
@@ -405,7 +413,8 @@ func (in *inspection) copies(l *checklist) string {
 	if st.Frozen > 0 {
 		l.add(api.CheckWarning, "", "before this period ends, check that the catalog lists all your packages", "unreferenced blobs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
 	}
-	switch wanted := min(in.settings.Replicas, len(in.layout.Nodes)); {
+	wanted := min(in.settings.Replicas, len(in.layout.Nodes))
+	switch {
 	case st.Lost > 0:
 		l.add(api.CheckError, "", "start the members that store them, or push the affected packages again (see `symkeep package list --lost`)", "%d of %d blobs have no replica on a running member", st.Lost, st.Blobs)
 	case st.Bucket != nil && st.Bucket.OnlyCopies > st.Bucket.ColdBlobs:
@@ -427,6 +436,9 @@ func (in *inspection) copies(l *checklist) string {
 		if s.Quarantined > 0 {
 			l.add(api.CheckWarning, s.Name, "check the disk's SMART data and the kernel log", "%d corrupt replicas are in quarantine", s.Quarantined)
 		}
+	}
+	if wanted < in.settings.Replicas {
+		return fmt.Sprintf("%s with %s each, none missing", render.Count(st.Blobs, "blob"), render.Count(wanted, "replica"))
 	}
 	return fmt.Sprintf("%d blobs, all fully replicated", st.Blobs)
 }

@@ -58,6 +58,12 @@ func TestCheck(t *testing.T) {
 			in.checks["c"].Reaches[peerapi.ReachKey(peerapi.PortGossipUDP, "b")] = "no answer"
 		}, "ports warning n-c: UDP gossip port of n-b: no answer"},
 		{"a member that cannot look", func(in *inspection) { in.checks["c"] = memberCheck{err: errors.New("cut")} }, "ports error n-c: cut"},
+		{"ports on loopback", func(in *inspection) {
+			c := in.checks["b"]
+			c.LocalPorts = "--peer-addr"
+			in.checks["b"] = c
+		}, "ports warning n-b: --peer-addr"},
+		{"waiting for the expected nodes", func(in *inspection) { in.founding = errors.New("5 nodes") }, "members error : 5 nodes"},
 		{"versions", func(in *inspection) { in.views[1].status.Version = "1.1" }, "versions warning : 1.0 on n-a, n-c; 1.1 on n-b"},
 		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : feature level on n-b is 1, but other members support up to 2"},
 		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members support feature level 2, but the cluster uses 1"},
@@ -183,6 +189,17 @@ func TestCheckAdvice(t *testing.T) {
 		}
 		if said == 0 {
 			t.Errorf("%s: no check found anything", tt.name)
+		}
+	}
+}
+
+// TestCheckSingleServer expects no warning about the lack of other nodes, and no claim that the blobs are replicated.
+func TestCheckSingleServer(t *testing.T) {
+	in := wellInspection()
+	in.views, in.status.Nodes, in.layout.Nodes, in.fewest = in.views[:1], in.status.Nodes[:1], in.layout.Nodes[:1], 1
+	for _, c := range in.report().Checks {
+		if c.Level != api.CheckOK || strings.Contains(c.Found, "fully replicated") {
+			t.Errorf("%s: %s: %s", c.Check, c.Level, c.Found)
 		}
 	}
 }

@@ -53,6 +53,9 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	case !slices.ContainsFunc(st.Nodes, leads):
 		add("the leader %s is not in the member table", st.Leader)
 	}
+	if err := r.foundingError(); err != nil {
+		add("%v", err)
+	}
 	store := storageOf(st.Nodes, st.Replicas)
 	if text := store.shortage(); text != "" && st.Leader != "" {
 		add("%s", text)

@@ -23,7 +23,7 @@ const (
 // CheckNode describes the disk of this node, and checks whether it can connect to each port of the named members. This takes
 // a few seconds if a member cannot be reached.
 func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi.Check, error) {
-	out := peerapi.Check{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}}
+	out := peerapi.Check{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}, LocalPorts: r.cfg.LocalPorts}
 	// A new client opens new connections. Existing connections would work even if a firewall blocks the port.
 	fresh := r.peers.Fresh()
 	defer fresh.Close()

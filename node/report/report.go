@@ -68,6 +68,9 @@ type Config struct {
 	Current     func(context.Context) error // returns why the catalog may still be out of date after the start of the node, or nil
 
 	Bootstrap func() error // returns why this node has not created its cluster yet, or nil; may be nil
+	Founding  func() error // returns an error while a new cluster waits for its expected nodes; may be nil
+
+	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none
 }
 
 // A Reporter describes a node and its cluster. It is safe for concurrent use.

@@ -291,6 +291,9 @@ func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 	_, err := r.fsm.Member(r.self)
 	err = cmp.Or(r.changes.Refused(), err) // the row may remain in the local catalog after the other members have removed it
 	checks = append(checks, health.Check{Name: "member", Err: err}, health.Check{Name: "current", Err: r.cfg.Current(ctx)})
+	if err := r.foundingError(); err != nil && (p == health.ForRollout || p == health.ForIngest) {
+		checks = append(checks, health.Check{Name: "bootstrap", Err: err})
+	}
 	if p == health.ForRollout {
 		return append(checks, r.rollout.Checks()...)
 	}
@@ -301,6 +304,14 @@ func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 	defer cancel()
 	checks = append(checks, health.Check{Name: "leader", Err: r.leader.ConfirmApplied(lctx)})
 	return append(checks, health.Check{Name: "disk", Err: r.disk.PushError()}, health.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
+}
+
+// foundingError returns an error while a new cluster waits for its expected nodes.
+func (r *Reporter) foundingError() error {
+	if r.cfg.Founding == nil {
+		return nil
+	}
+	return r.cfg.Founding()
 }
 
 // noClusterError says what a node without a cluster is waiting for.

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -29,12 +30,47 @@ const (
 	Leaving    Flags = 1 << 2 // goes for good; set by Leave
 
 	Bootstrapping Flags = 1 << 3 // started empty with --bootstrap-expect, so it may create a cluster
+
+	hasBootstrap Flags = 1 << 4 // only in the encoded form
 )
+
+// Bootstrap is what a node announces while a cluster is being created with --bootstrap-expect. Only the node that has created the
+// cluster announces it together with a cluster ID, and only until the expected nodes have joined.
+type Bootstrap struct {
+	Expect   uint16
+	Replicas uint8
+	Restore  uint32         // checksum of --restore-from; 0 without that flag
+	Mail     uint32         // checksum of --mail-from and --mail-to
+	Nominee  catalog.NodeID // who should create the cluster; empty while nobody should
+}
+
+const bootstrapSize = 2 + 1 + 4 + 4 + 16
+
+func (s Bootstrap) appendTo(b []byte) ([]byte, error) {
+	nominee, err := parseUUID(string(s.Nominee))
+	if s.Nominee != "" && err != nil {
+		return nil, fmt.Errorf("nominee: %w", err)
+	}
+	b = binary.BigEndian.AppendUint16(b, s.Expect)
+	b = append(b, s.Replicas)
+	b = binary.BigEndian.AppendUint32(b, s.Restore)
+	b = binary.BigEndian.AppendUint32(b, s.Mail)
+	return append(b, nominee[:]...), nil
+}
+
+func decodeBootstrap(b [bootstrapSize]byte) Bootstrap {
+	s := Bootstrap{Expect: binary.BigEndian.Uint16(b[:]), Replicas: b[2], Restore: binary.BigEndian.Uint32(b[3:]), Mail: binary.BigEndian.Uint32(b[7:])}
+	if id := [16]byte(b[11:]); id != ([16]byte{}) {
+		s.Nominee = catalog.NodeID(formatUUID(id))
+	}
+	return s
+}
 
 // Meta is what a node says of itself to everyone. Version 1 of its encoded form
 // is: format byte 1; cluster id, 16 bytes, zero for none; node id, 16 bytes;
 // flags, u16 big-endian; then name, peer address, HTTP address, zone and version,
-// each a length byte and that many bytes of UTF-8. Bytes that follow are fields of
+// each a length byte and that many bytes of UTF-8; then, if bit 4 of the flags is
+// set, the fields of Bootstrap in their order. Bytes that follow are fields of
 // a later build and are ignored.
 type Meta struct {
 	ClusterID catalog.ClusterID // empty: the node has joined no cluster yet
@@ -45,6 +81,7 @@ type Meta struct {
 	Zone      string
 	Version   string
 	Flags     Flags
+	Bootstrap Bootstrap
 }
 
 func (m *Meta) texts() []*string {
@@ -63,12 +100,20 @@ func (m Meta) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("node ID: %w", err)
 	}
 	b = append(b, id[:]...)
+	if m.Bootstrap != (Bootstrap{}) {
+		m.Flags |= hasBootstrap
+	}
 	b = append(b, byte(m.Flags>>8), byte(m.Flags))
 	for _, s := range m.texts() {
 		if len(*s) > maxString || !utf8.ValidString(*s) {
 			return nil, fmt.Errorf("%.40q: %d bytes, expected at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
 		}
 		b = append(append(b, byte(len(*s))), *s...)
+	}
+	if m.Flags&hasBootstrap != 0 {
+		if b, err = m.Bootstrap.appendTo(b); err != nil {
+			return nil, err
+		}
 	}
 	if len(b) > maxMeta {
 		return nil, fmt.Errorf("name, addresses, zone and version: %d bytes encoded, expected at most %d: %w", len(b), maxMeta, ErrBadMeta)
@@ -102,6 +147,13 @@ func DecodeMeta(b []byte) (Meta, error) {
 		if len(*s) > maxString || !utf8.ValidString(*s) {
 			return Meta{}, fmt.Errorf("%.40q: %d bytes, expected at most %d of UTF-8: %w", *s, len(*s), maxString, ErrBadMeta)
 		}
+	}
+	if m.Flags&hasBootstrap != 0 {
+		if len(b) < bootstrapSize {
+			return Meta{}, fmt.Errorf("truncated: %w", ErrBadMeta)
+		}
+		m.Flags &^= hasBootstrap
+		m.Bootstrap = decodeBootstrap([bootstrapSize]byte(b))
 	}
 	return m, nil
 }

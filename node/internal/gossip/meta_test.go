@@ -23,11 +23,12 @@ func fullMeta() gossip.Meta {
 	return gossip.Meta{
 		ClusterID: clusterA, NodeID: nodeA, Name: "größe:8481", PeerAddr: "10.0.0.1:8481",
 		HTTPAddr: "[fd00::1]:8480", Zone: "rack 4", Version: "1.2.3", Flags: gossip.Draining | 0x8000,
+		Bootstrap: gossip.Bootstrap{Expect: 300, Replicas: 16, Restore: 0x01020304, Mail: 0x05060708, Nominee: nodeA},
 	}
 }
 
 func TestMetaRoundTrip(t *testing.T) {
-	for _, m := range []gossip.Meta{fullMeta(), {NodeID: nodeA}} {
+	for _, m := range []gossip.Meta{fullMeta(), {NodeID: nodeA}, {NodeID: nodeA, Bootstrap: gossip.Bootstrap{Expect: 3}}} {
 		b, err := m.Encode()
 		if err != nil {
 			t.Fatalf("Encode(%+v): %v", m, err)

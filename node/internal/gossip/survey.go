@@ -24,7 +24,7 @@ var stateRequest = []byte{pushPullMsg, 0x80}
 // A Response is what the node at one gossip address says about itself.
 type Response struct {
 	Addr    string
-	Node    catalog.NodeID    // empty for an older version, and for a node with another cluster key
+	Node    Meta              // zero for an older version, and for a node with another cluster key
 	Cluster catalog.ClusterID // that the node belongs to, or is in contact with; empty if there is none
 	Err     error
 }
@@ -58,7 +58,7 @@ func (g *Gossip) Survey(ctx context.Context, seeds []string) map[string][]Respon
 // identify asks one node. Only a node with the same cluster key can say that it is empty, but any node can say that it has a cluster.
 func (g *Gossip) identify(ctx context.Context, addr string) Response {
 	if addr == g.Addr() { // a port mapping may not work from the inside
-		return Response{Node: g.Self().NodeID, Cluster: g.Self().ClusterID}
+		return Response{Node: g.Self(), Cluster: g.Self().ClusterID}
 	}
 	connected := false
 	authenticated := g.withConn(ctx, addr, func(conn net.Conn) Response {
@@ -146,5 +146,5 @@ func readState(conn io.Reader) (r Response, err error) {
 		return r, err
 	}
 	self, err := DecodeMeta(encoded)
-	return Response{Node: self.NodeID, Cluster: cmp.Or(self.ClusterID, r.Cluster)}, err
+	return Response{Node: self, Cluster: cmp.Or(self.ClusterID, r.Cluster)}, err
 }

@@ -20,7 +20,7 @@ func FuzzReadState(f *testing.F) {
 		if b[0] != pushPullMsg && b[0] != compressMsg {
 			t.Errorf("a message of type %d was accepted", b[0])
 		}
-		for _, id := range []string{string(r.Node), string(r.Cluster)} {
+		for _, id := range []string{string(r.Node.NodeID), string(r.Cluster)} {
 			if _, err := parseUUID(id); id != "" && err != nil {
 				t.Error(err)
 			}

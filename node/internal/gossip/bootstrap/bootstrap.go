@@ -1,8 +1,14 @@
 // Package bootstrap implements --bootstrap-expect: among nodes that start with the same settings and empty data directories, it chooses
 // the one that creates the cluster. The others join it in the usual way.
 //
-// A second cluster would return 404 for pushed files, so any doubt means waiting. Every join address must respond that its node is
-// empty, and there must be no sign of an existing cluster.
+// As in Consul and rqlite, the founders first agree on who they are. Each announces its settings, and asks the nodes at its join
+// addresses. If all of them are empty and no settings conflict, it nominates the founder at those addresses whose name sorts first. A
+// node creates the cluster only while every other founder at its join addresses nominates it.
+//
+// Unlike in those systems, the chosen node begins as the only voter, because it may first have to restore a backup that only it has
+// downloaded. Package node therefore keeps the new cluster from accepting pushes until the expected nodes have joined.
+//
+// A second cluster would return 404 for pushed files, so any doubt means waiting, and no timeout ends a wait.
 package bootstrap
 
 import (
@@ -11,10 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -36,17 +39,17 @@ var errQuietPeriod = fmt.Errorf("all nodes are empty, so this node will create t
 
 // A Config has the parts and settings of the node that an Election needs.
 type Config struct {
-	Expect int      // number of empty nodes that must respond, including this one
-	Others []string // gossip addresses of further nodes, which need not exist
-	Gossip *gossip.Gossip
-	Called func() bool // reports whether members of a cluster have recently connected to this node's peer port
+	Others []string       // gossip addresses of further nodes, which need not exist
+	Gossip *gossip.Gossip // announces this node's settings in Meta.Bootstrap
+	Called func() bool    // reports whether members of a cluster have recently connected to this node's peer port
 	Logger *slog.Logger
 }
 
-// An Election decides whether this node creates the cluster. It is safe for concurrent use.
+// An Election decides whether this node creates the cluster. Waiting may be called concurrently with Await.
 type Election struct {
 	cfg     Config
 	waiting atomic.Pointer[error]
+	listed  []gossip.Meta // the nodes at the join addresses when this node last nominated one
 }
 
 // New returns an Election. Call Await.
@@ -62,17 +65,22 @@ func (e *Election) Waiting() error {
 
 // Await returns true when this node should create the cluster, and false when it has joined one or ctx has ended.
 func (e *Election) Await(ctx context.Context) bool {
+	if !isFounder(e.cfg.Gossip.Self()) {
+		e.assist(ctx)
+		return false
+	}
 	defer e.waiting.Store(nil)
 	e.waiting.Store(new(errors.New("waiting for the nodes at the join addresses to respond")))
-	g := e.cfg.Gossip
 	var chosenSince, logged time.Time
 	for sleep.For(ctx, poll) {
-		others := g.Survey(ctx, e.cfg.Others)
-		responses := g.Survey(ctx, g.Seeds())
-		if g.Self().ClusterID != "" || ctx.Err() != nil {
+		o := e.observe(ctx)
+		if o.self.ClusterID != "" || ctx.Err() != nil {
 			return false
 		}
-		err := observation{expect: e.cfg.Expect, self: g.Self(), responses: responses, others: others, peers: g.Peers(), called: e.cfg.Called()}.check()
+		err := e.nominate(o)
+		if err == nil {
+			err = o.checkChosen(e.listed)
+		}
 		switch {
 		case err != nil:
 			chosenSince = time.Time{}
@@ -91,109 +99,36 @@ func (e *Election) Await(ctx context.Context) bool {
 	return false
 }
 
-// An observation is what this node knows about the others at one moment.
-type observation struct {
-	expect    int
-	self      gossip.Meta
-	responses map[string][]gossip.Response // by join address
-	others    map[string][]gossip.Response // by element of Config.Others
-	peers     []gossip.Peer                // includes nodes that are not among the join addresses, and dead ones
-	called    bool
-}
-
-// check returns why this node must not create a cluster, or nil.
-func (o observation) check() error {
-	return cmp.Or(o.checkNoCluster(), o.checkResponses(), o.checkOthers(), o.checkFirst())
-}
-
-func (o observation) checkNoCluster() error {
-	for _, p := range o.peers {
-		if !p.Joiner() {
-			return fmt.Errorf("node %s (%s) belongs to cluster %s, waiting to join it", p.Name, p.State, p.ClusterID)
+// assist is Await for a node without --bootstrap-expect. Its nomination tells a founder that a join list names it.
+func (e *Election) assist(ctx context.Context) {
+	g := e.cfg.Gossip
+	for sleep.For(ctx, poll) && g.Self().ClusterID == "" {
+		if slices.ContainsFunc(g.Peers(), func(p gossip.Peer) bool { return isFounder(p.Meta) }) {
+			_ = e.nominate(e.observe(ctx)) // the founders report what is missing
 		}
 	}
-	for _, survey := range []map[string][]gossip.Response{o.responses, o.others} {
-		for seed, responses := range survey {
-			if i := slices.IndexFunc(responses, func(r gossip.Response) bool { return r.Cluster != "" }); i >= 0 {
-				return fmt.Errorf("cluster %s already exists at %s, waiting to join it", responses[i].Cluster, seed)
-			}
-		}
-	}
-	if o.called {
-		return errors.New("members of an existing cluster are connecting to this node, waiting to join it")
-	}
-	return nil
 }
 
-func (o observation) checkResponses() error {
-	empty := map[catalog.NodeID]bool{o.self.NodeID: true}
-	for _, seed := range slices.Sorted(maps.Keys(o.responses)) {
-		if err := seedError(o.responses[seed]); err != nil {
-			return fmt.Errorf("waiting for %s to respond: %v", seed, err)
-		}
-		for _, r := range o.responses[seed] {
-			if r.Err != nil || empty[r.Node] {
-				continue
-			}
-			i := slices.IndexFunc(o.peers, func(p gossip.Peer) bool { return isResponder(p, r) })
-			if i < 0 { // checkFirst would overlook this node
-				return fmt.Errorf("waiting for gossip from %s; if this persists, check that node's --advertise", seed)
-			}
-			empty[o.peers[i].NodeID] = true
-		}
-	}
-	if len(empty) < o.expect {
-		return fmt.Errorf("found %d of the %d nodes that --bootstrap-expect requires at the join addresses", len(empty), o.expect)
-	}
-	return nil
+func (e *Election) observe(ctx context.Context) observation {
+	g := e.cfg.Gossip
+	others := g.Survey(ctx, e.cfg.Others)
+	responses := g.Survey(ctx, g.Seeds())
+	return observation{self: g.Self(), responses: responses, others: others, peers: g.Peers(), called: e.cfg.Called()}
 }
 
-// checkOthers waits for further nodes that exist but don't respond, because they may be members that are still starting.
-func (o observation) checkOthers() error {
-	for addr, responses := range o.others {
-		err := seedError(responses)
-		var lookup *net.DNSError
-		if noSuchHost := errors.As(err, &lookup) && lookup.IsNotFound; err != nil && !noSuchHost {
-			return fmt.Errorf("waiting for all nodes at %s to respond: %v", addr, err)
+// nominate announces this node's choice. If it has a reason not to choose, it withdraws its nomination and returns the reason.
+func (e *Election) nominate(o observation) error {
+	var nominee catalog.NodeID
+	listed, err := o.emptyNodes(e.listed)
+	if err == nil {
+		e.listed, nominee = listed, firstFounder(listed).NodeID
+	}
+	if nominee == o.self.Bootstrap.Nominee {
+		return err
+	}
+	return cmp.Or(err, e.cfg.Gossip.SetMeta(func(m *gossip.Meta) {
+		if m.ClusterID == "" {
+			m.Bootstrap.Nominee = nominee
 		}
-	}
-	return nil
-}
-
-// isResponder reports whether a live peer sent a response. Older versions don't include their node ID.
-func isResponder(p gossip.Peer, r gossip.Response) bool {
-	return isLive(p) && (p.NodeID == r.Node || r.Node == "" && p.GossipAddr == r.Addr)
-}
-
-func isLive(p gossip.Peer) bool { return p.State == gossip.Alive || p.State == gossip.Suspect }
-
-// seedError returns nil if all IPv4 addresses or all IPv6 addresses of a hostname have responded. Nodes may listen on only one of the two.
-func seedError(responses []gossip.Response) error {
-	byFamily := map[bool]error{}
-	for _, r := range responses {
-		ipv6 := strings.HasPrefix(r.Addr, "[")
-		byFamily[ipv6] = cmp.Or(byFamily[ipv6], r.Err)
-	}
-	for _, err := range byFamily {
-		if err == nil {
-			return nil
-		}
-	}
-	return cmp.Or(byFamily[false], byFamily[true])
-}
-
-// checkFirst returns an error unless this node's name sorts first. Unlike IDs, names survive the loss of a disk. A dead node keeps its
-// precedence, because it may have created the cluster just before it stopped.
-func (o observation) checkFirst() error {
-	first := o.self
-	for _, p := range o.peers {
-		winsTie := p.Name == first.Name && isLive(p) && p.NodeID < first.NodeID
-		if p.Flags&gossip.Bootstrapping != 0 && (p.Name < first.Name || winsTie) {
-			first = p.Meta
-		}
-	}
-	if first.NodeID != o.self.NodeID {
-		return fmt.Errorf("waiting for node %s to create the cluster", first.Name)
-	}
-	return nil
+	}))
 }

@@ -70,9 +70,9 @@ func newNodeCommand() *cobra.Command {
 			case slices.Contains(given.hold, cfg.Name):
 				return holdNode(cmd.Context(), cfg)
 			case given.restoreFrom != "":
-				return runRestoredNode(cmd.Context(), given.restoreFrom, cfg)
+				return explainOwner(cfg.DataDir, runRestoredNode(cmd.Context(), given.restoreFrom, cfg))
 			}
-			return runNode(cmd.Context(), cfg)
+			return explainOwner(cfg.DataDir, runNode(cmd.Context(), cfg))
 		},
 	}
 	addNodeFlags(cmd.Flags(), &cfg, &given)
@@ -121,7 +121,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.StringVar(&cfg.GossipAddr, "gossip-addr", cfg.GossipAddr, "listen on `ADDR` for node discovery and failure detection (TCP and UDP)")
 	f.StringVar(&cfg.Advertise, "advertise", "", "tell others to reach this node at `HOST`, or at HOST:HTTP,PEER,GOSSIP if ports are mapped; required when listening on all interfaces")
 	f.StringSliceVar(&cfg.Join, "join", nil, "join an existing cluster through the members with these gossip addresses (`ADDR[,ADDR]`)")
-	f.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "create the cluster if all --join addresses lead to empty nodes, and there are at least `N` nodes including this one")
+	f.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "create the cluster if all --join addresses lead to empty nodes, and accept pushes once `N` nodes, including this one, have joined it")
 	f.StringSliceVar(&cfg.BootstrapCheck, "bootstrap-check", nil, "with --bootstrap-expect, also require that any nodes at these gossip addresses are empty (`ADDR[,ADDR]`), such as a DNS name for all pods")
 	f.BoolVar(&cfg.DefaultStandalone, "default-standalone", false, "if no cluster settings are given and the node listens beyond localhost, run a single node with authentication; the container image sets this")
 	f.StringSliceVar(&given.hold, "hold", nil, "if --name is one of `NAME[,NAME]`, only answer health checks, so that commands such as fsck can use the data directory in a container")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"symkeep/cmd/symkeep/internal/ci"
 	"symkeep/cmd/symkeep/internal/release"
@@ -42,7 +43,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetOut(measured(out.help))
 	root.SetErr(out.stderr)
-	root.SetFlagErrorFunc(ops.FlagError)
+	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(usageTemplate(root))
 	if render.Columns(root.OutOrStdout()) > 0 {
 		useTerminalHelp(root)
@@ -74,6 +75,16 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.AddCommand(symbolicate.Command(env), upstream.Command(env))
 	root.AddCommand(shortcut(cluster.Command(env), "status"))
 	return root
+}
+
+// flagError suggests the node command if one of its flags is given without a command. In `docker run`, any argument replaces the
+// image's default command.
+func flagError(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if ok && !cmd.HasParent() && cmd.Flags().NArg() == 0 && newNodeCommand().Flags().Lookup(unknown.GetSpecifiedName()) != nil {
+		return ops.Usage("%w: no command was given, did you mean `symkeep node --%s`?", err, unknown.GetSpecifiedName())
+	}
+	return ops.FlagError(cmd, err)
 }
 
 // shortcut returns a subcommand of a group, for use without the name of the group.

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package main
+
+func explainOwner(_ string, err error) error { return err }

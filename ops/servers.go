@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
 )
 
@@ -232,12 +234,23 @@ func (s *Servers) dialLocal() ([]*api.Client, error) {
 	if len(s.urls) > 0 {
 		return nil, Usage("--data-dir and --server cannot be used together")
 	}
-	c, err := api.NewLocalClient(s.dataDir)
-	if err != nil {
-		return nil, err
+	for began := time.Now(); ; time.Sleep(startPoll) {
+		c, err := api.NewLocalClient(s.dataDir)
+		if err == nil {
+			return []*api.Client{c}, nil
+		}
+		mayBeStarting := errors.Is(err, catalog.ErrUnavailable) || errors.Is(err, catalog.ErrNotFound)
+		if !mayBeStarting || time.Since(began) >= startPatience {
+			return nil, err
+		}
 	}
-	return []*api.Client{c}, nil
 }
+
+// A command may directly follow `docker run -d` or `systemctl start`, which return before the node has opened its socket.
+const (
+	startPatience = 3 * time.Second
+	startPoll     = 50 * time.Millisecond
+)
 
 // A TokenFlag is the value of --token-file. The secret itself is no flag, because every user of a machine sees the
 // flags of its processes.

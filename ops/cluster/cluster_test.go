@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -79,6 +80,23 @@ func TestCutOff(t *testing.T) {
 	root.SetArgs([]string{"cluster", "status", "--server", cut.Nodes[0].URL + "," + c.Nodes[0].URL})
 	if err := root.ExecuteContext(t.Context()); err != nil || !strings.Contains(stdout.String(), "seen from "+c.Nodes[0].URL) {
 		t.Errorf("status of a server that is cut off and one that is not: %v\n%s", err, stdout.String())
+	}
+}
+
+// TestStatusWithoutCluster expects only the reason from a node that is waiting for its cluster.
+func TestStatusWithoutCluster(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set(api.HeaderNode, "b")
+		json.NewEncoder(w).Encode(api.ClusterStatus{Reasons: []string{"waiting for node a"}})
+	}))
+	defer node.Close()
+	var stdout bytes.Buffer
+	root := newRoot(ops.Env{Stdout: &stdout, Stderr: io.Discard, Now: time.Now})
+	root.SetArgs([]string{"cluster", "status", "--server", node.URL})
+	err := root.ExecuteContext(t.Context())
+	if want := "not healthy: no cluster at " + node.URL + ": waiting for node a\n"; ops.ExitCode(err) != ops.ExitFailure || !strings.HasPrefix(stdout.String(), want) {
+		t.Errorf("status = %v with %q, want status 1 with %q", err, &stdout, want)
 	}
 }
 

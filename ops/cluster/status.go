@@ -97,6 +97,9 @@ func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) er
 
 // writeStatus prints the summary last, because a terminal shows the end of a long text.
 func writeStatus(w io.Writer, v view) error {
+	if v.ClusterID == "" {
+		return render.Wrap(w, "", fmt.Sprintf("not healthy: no cluster at %s: %s", v.from, strings.Join(v.Reasons, "; ")))
+	}
 	rows := [][]string{{"NAME", "ROLE", "STATE", "LEADS", "ZONE", "VERSION", "LAG", "SEEN", "DISK", "MISSING", "QUEUE"}}
 	for _, n := range v.Nodes {
 		rows = append(rows, statusRow(n, n.ID == v.Leader))

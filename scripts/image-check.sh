@@ -1,9 +1,10 @@
 #!/bin/bash
 # image-check.sh   build the container image without a registry, and run it
 #
-# Debian as debootstrap installs it takes the place of both base images, and modules come from this machine. The
-# container runs in a network namespace, with the restrictions of deploy/kubernetes, and without settings.
-# It must take a push with a token, and offer the CLI for every platform.
+# Debian as debootstrap installs it takes the place of both base images, and modules come from this machine. Podman takes
+# the place of Docker, in a network namespace. The script runs the first block under "Containers" in docs/install.md,
+# and adds the restrictions of deploy/kubernetes. The node must take a push with a token, and offer the CLI for every
+# platform. To build fewer of them, set SYSTEMS=linux/amd64.
 # Needs: root, go, curl, buildah, podman, runc, debootstrap. It takes minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -40,25 +41,35 @@ stand_in "$(sed -n 's/^FROM \(.*\) AS build$/\1/p' deploy/compose/Containerfile)
 stand_in "$(sed -n '$!{/^FROM/h};${x;s/^FROM //p}' deploy/compose/Containerfile)" --env "PATH=$path" --user 65532
 
 go mod download
-buildah build --isolation chroot --pull-never --volume "$(go env GOMODCACHE)/cache/download:/modules:ro" \
-	--file deploy/compose/Containerfile --tag symkeep .
+make build BIN="$tmp/bin/symkeep"
+systems=${SYSTEMS:-$(sed -n 's/^ARG SYSTEMS="\(.*\)"$/\1/p' deploy/compose/Containerfile)}
+repository=$PWD
+docker() {
+	case $1 in
+	build) (cd "$repository" && buildah build --isolation chroot --pull-never --build-arg "SYSTEMS=$systems" \
+		--volume "$(go env GOMODCACHE)/cache/download:/modules:ro" --volume "$(go env GOCACHE):/root/.cache/go-build" "${@:2}") ;;
+	run) podman run --network "ns:/run/netns/$space" --ulimit nofile=16384 --ulimit nproc=4096 \
+		--read-only --read-only-tmpfs=false --cap-drop all --security-opt no-new-privileges "${@:2}" ;;
+	*) podman "$@" ;;
+	esac
+}
+symkeep() { SYMKEEP_CONFIG_DIR=$tmp/config inside "$tmp/bin/symkeep" "$@"; }
 
 ip netns add "$space"
 inside ip link set lo up
 inside ip addr add 10.9.8.7/32 dev lo
-podman run --detach --name symkeep --network "ns:/run/netns/$space" --ulimit nofile=16384 --ulimit nproc=4096 \
-	--read-only --read-only-tmpfs=false --cap-drop all --security-opt no-new-privileges symkeep >/dev/null
-go build -o "$tmp/symkeep" ./cmd/symkeep
-inside curl -fsS --retry 60 --retry-delay 1 --retry-all-errors -o /dev/null 'http://10.9.8.7:8480/readyz?for=ingest'
-podman exec symkeep symkeep cluster wait --healthy --timeout 30s
-podman exec symkeep cat /data/security/ca.crt >"$tmp/ca.crt"
-podman exec symkeep symkeep token create --role pusher build >"$tmp/token"
-push=("$tmp/symkeep" push --server https://10.9.8.7:8480 --ca "$tmp/ca.crt" --product symkeep --version 1 "$tmp/symkeep")
-inside "${push[@]}" && { echo "the node accepted a push without a token"; exit 1; }
-inside "${push[@]}" --token-file "$tmp/token"
-for system in {darwin,linux,windows}-{amd64,arm64}; do
-	inside curl -fsS -o "$tmp/cli" "http://10.9.8.7:8480/api/v1/programs/$system"
-	built=$(go version -m "$tmp/cli")
+steps=$(awk '/^## Containers/ { section = 1 } section && /^```$/ { exit } block; section && /^```sh$/ { block = 1 }' docs/install.md)
+cd "$tmp"
+eval "$steps"
+symkeep status
+
+podman exec symkeep symkeep token create --role pusher build >token
+push=(push --server https://10.9.8.7:8480 --ca ca.crt --product symkeep --version 1 bin/symkeep)
+symkeep "${push[@]}" && { echo "the node accepted a push without a token"; exit 1; }
+symkeep "${push[@]}" --token-file token
+for system in ${systems//\//-}; do
+	inside curl -fsS -o cli "http://10.9.8.7:8480/api/v1/programs/$system"
+	built=$(go version -m cli)
 	[[ $built = *GOARCH=${system#*-}*GOOS=${system%-*}* ]] || { echo "the CLI for $system was built for another platform"; exit 1; }
 done
 podman exec symkeep symkeep version

@@ -1,6 +1,6 @@
 # A three-node evaluation cluster on one machine, with HAProxy, Prometheus and Grafana:
 #
-#   docker compose -f deploy/compose/compose.yaml up --build
+#   docker compose -f deploy/compose/compose.yaml up --build --wait
 #
 # The cluster is at http://localhost:8480, and its dashboard at http://localhost:3000.
 #
@@ -15,6 +15,11 @@ x-node: &node
     dockerfile: deploy/compose/Containerfile
   restart: unless-stopped
   stop_grace_period: 90s
+  healthcheck: # passes once the node is in a cluster that has a leader
+    test: [CMD, symkeep, cluster, wait, --leader, --timeout, 4s]
+    interval: 5s
+    timeout: 10s
+    start_period: 1m
 
 x-settings: &settings
   SYMKEEP_INSECURE_CLUSTER: "true"
@@ -57,6 +62,11 @@ services:
 
   haproxy:
     image: haproxy:2.6
+    restart: unless-stopped
+    depends_on:
+      sym-a: {condition: service_healthy}
+      sym-b: {condition: service_healthy}
+      sym-c: {condition: service_healthy}
     # The node addresses above match those in this file.
     volumes: ["../haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     tmpfs: ["/run/haproxy:mode=1777"]
@@ -65,6 +75,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v2.53.0
+    restart: unless-stopped
     volumes:
       - ./prometheus.yaml:/etc/prometheus/prometheus.yml:ro
       - ../prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
@@ -72,6 +83,7 @@ services:
 
   grafana:
     image: grafana/grafana:11.1.0
+    restart: unless-stopped
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
     volumes:

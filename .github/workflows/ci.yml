@@ -22,14 +22,16 @@ jobs:
       image: golang:1.26-bookworm # scripts/need.sh installs Debian 12 packages
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined # the tests run debuggers
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # golangci-lint compares the code with the first release
       - name: Let Git use a checkout that belongs to another user
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
-      - uses: actions/cache@v4
+      # `make needs` installs zstd too. A cache that was saved with zstd is not found without it (actions/cache#1169).
+      - run: apt-get update && apt-get install --yes --no-install-recommends zstd
+      - uses: actions/cache@v6
         with:
           path: |
             /go/pkg/mod
@@ -47,8 +49,8 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
       - run: go test -count 1 -v ./e2e/smoke

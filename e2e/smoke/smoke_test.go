@@ -70,7 +70,8 @@ func startNode(t *testing.T, binary string) string {
 	freeAddress := func() string { return "127.0.0.1:" + freeport.Port(t) }
 	httpAddress := freeAddress()
 	node := exec.CommandContext(t.Context(), binary, "node", "--data-dir", filepath.Join(t.TempDir(), "data"),
-		"--http-addr", httpAddress, "--peer-addr", freeAddress(), "--gossip-addr", freeAddress())
+		"--http-addr", httpAddress, "--peer-addr", freeAddress(), "--gossip-addr", freeAddress(),
+		"--disk-full-at", "0.999") // GitHub's macOS runners have started 94% full (actions/runner-images#10511)
 	var log bytes.Buffer
 	node.Stderr = &log
 	node.WaitDelay = hangLimit

@@ -59,6 +59,9 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 	if change, ok := rc.UserValue(changeKey{}).(*string); ok && !hasSecret(*change) {
 		e.Change = *change
 	}
+	if login, ok := rc.UserValue(loginKey{}).(*audit.Login); ok && login.Issuer != "" {
+		e.Login = login
+	}
 	if len(args) > 0 {
 		if id, err := catalog.ParsePackageID(args[0]); err == nil {
 			e.Object = string(id)
@@ -95,6 +98,7 @@ func describeAnswer(rc *fasthttp.RequestCtx, e *audit.Entry) {
 type (
 	bodyKey    struct{}
 	changeKey  struct{}
+	loginKey   struct{}
 	packageKey struct{}
 	failureKey struct{}
 )
@@ -122,9 +126,10 @@ func (p *auditedPackage) details() json.RawMessage {
 
 // withChange returns a context in which the node can describe the effect of a request for the audit log.
 func withChange(ctx context.Context, rq *Request) context.Context {
-	change := new(string)
+	change, login := new(string), new(audit.Login)
 	rq.SetUserValue(changeKey{}, change)
-	return audit.WithChange(ctx, change)
+	rq.SetUserValue(loginKey{}, login)
+	return audit.WithLogin(audit.WithChange(ctx, change), login)
 }
 
 // hasSecret reports whether a text may contain the secret of a token. A person may have typed it into the wrong field.

@@ -113,6 +113,9 @@ func AuditEntry(e audit.Entry) (what, details string) {
 		return "tried to " + p.do + " " + what, Refusal(e.Error)
 	}
 	var rest []string
+	if l := e.Login; l != nil {
+		rest = []string{"trust rule: " + strings.Join(l.Rules, " "), "token: " + l.Token}
+	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		inRow := name == p.field || e.Object != "" && (name == "product" || name == "version")
 		if value := plainValue(fields[name]); value != "" && !inRow && name != "labels" {

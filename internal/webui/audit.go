@@ -101,6 +101,9 @@ func (u *UI) packageCells(r request) func(object string) Cell {
 
 func auditRow(e audit.Entry, pkg Cell) []Cell {
 	who := Cell{Text: e.Who(), Data: e.Pusher()}
+	if e.Login != nil {
+		who.Data = who.Text + " from " + e.Addr
+	}
 	if e.Addr != who.Text {
 		who.Note = e.Addr
 	}

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/fault"
 )
@@ -36,10 +37,12 @@ type holder struct {
 	owner   *catalog.TokenOwner // only after single sign-on in a browser
 
 	personalRules []string // those of the owner's rules that allow personal tokens; a reused session must have them too
+
+	login audit.Login // for the audit log
 }
 
 // jobToken returns a token for a CI job. All jobs of one run share a token, and get the same token if they request it again.
-func (r *Registry) jobToken(ctx context.Context, issuer string, who holder, grant catalog.Grant) (api.ExchangeResponse, error) {
+func (r *Registry) jobToken(ctx context.Context, issuer string, who holder, grant catalog.Grant) (api.TokenResponse, error) {
 	key := fmt.Sprintf("%s %q %q %t %q %#v", issuer, who.label, who.subject, who.owner != nil, who.personalRules, grant)
 	t, found := r.jobs.find(key)
 	if found {
@@ -48,16 +51,16 @@ func (r *Registry) jobToken(ctx context.Context, issuer string, who holder, gran
 	}
 	if !found {
 		if err := r.jobs.countNew(); err != nil {
-			return api.ExchangeResponse{}, err
+			return api.TokenResponse{}, err
 		}
 		var err error
 		t, err = r.createToken(ctx, catalog.Token{Label: who.label, Grant: grant, Owner: who.owner}, jobTokenLife.Milliseconds())
 		if err != nil {
-			return api.ExchangeResponse{}, err
+			return api.TokenResponse{}, err
 		}
 		r.jobs.add(key, t)
 	}
-	return api.ExchangeResponse{Secret: t.Secret, Expires: t.Expires}, nil
+	return t, nil
 }
 
 // shorten appends words of text to the label, as long as the label does not become too long. The text is from the issuer, so

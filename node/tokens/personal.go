@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,7 @@ import (
 const (
 	maxTokenName      = 40 // bytes
 	maxTokensOfPerson = 20
+	maxOwnersNamed    = 20                    // in a warning
 	maxPersonalTokens = raftfsm.MaxTokens / 2 // leaves room for logins and CI jobs
 )
 
@@ -160,11 +162,16 @@ func (r *Registry) changeRule(ctx context.Context, id string, next catalog.JobRu
 	if err := r.proposeToAll(ctx, cmd); err != nil {
 		return nil, err
 	}
-	revoked := slices.DeleteFunc(tokens, func(t catalog.Token) bool { return !t.RevokedBy(id, next) })
+	revoked := slices.DeleteFunc(tokens, func(t catalog.Token) bool { return !t.RevokedBy(id, next) || t.Expired(fault.Now()) })
 	if len(revoked) == 0 {
 		return nil, nil
 	}
-	text := fmt.Sprintf("revoked %s that trust rule %s no longer allows", render.Count(len(revoked), "personal token"), id)
+	owners := map[string]bool{}
+	for _, t := range revoked {
+		owners[t.Owner.Name] = true
+	}
+	text := fmt.Sprintf("revoked %s that trust rule %s no longer allows; their owners have not been notified: %s",
+		render.Count(len(revoked), "personal token"), id, render.FirstOf(slices.Sorted(maps.Keys(owners)), maxOwnersNamed))
 	audit.Describe(ctx, "%s", text)
 	return []string{text}, nil
 }

@@ -119,7 +119,7 @@ func TestPersonalTokenLimits(t *testing.T) {
 	}
 	o.create(ann, "too many", 1, catalog.ErrConflict)
 
-	if rule := o.allow(7, reader(false)); !slices.Contains(rule.Warnings, "revoked 19 personal tokens that trust rule "+rule.ID+" no longer allows") {
+	if rule := o.allow(7, reader(false)); !slices.Contains(rule.Warnings, "revoked 19 personal tokens that trust rule "+rule.ID+" no longer allows; their owners have not been notified: ann") {
 		t.Errorf("warnings after lowering the limit = %q", rule.Warnings)
 	}
 	o.wantTokens("ann: week")
@@ -129,6 +129,21 @@ func TestPersonalTokenLimits(t *testing.T) {
 		t.Errorf("a creation that races with the change = %v, want ErrConflict", err)
 	}
 	o.wantTokens()
+}
+
+// TestNamesakes expects that two people with the same name cannot see or revoke each other's tokens.
+func TestNamesakes(t *testing.T) {
+	o := newOffice(t)
+	o.allow(30, reader(false))
+	ann, namesake := o.signIn("1", "ann"), o.signIn("2", "ann")
+	laptop := o.create(ann, "laptop", 0, nil)
+	if list, err := o.ListPersonalTokens(namesake); err != nil || len(list.Tokens) != 0 {
+		t.Errorf("the namesake's tokens = %+v, %v, want none", list, err)
+	}
+	if _, err := o.RevokePersonalToken(namesake, api.RevokePersonalTokenRequest{ID: laptop.ID}); !errors.Is(err, catalog.ErrNotFound) {
+		t.Errorf("revoking a namesake's token = %v, want ErrNotFound", err)
+	}
+	o.wantTokens("ann: laptop")
 }
 
 func TestRevokePersonalTokens(t *testing.T) {

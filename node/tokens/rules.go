@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/fault"
@@ -110,7 +111,7 @@ func jobRuleID(r catalog.JobRule) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// RemoveJobRule removes a rule for CI jobs.
+// RemoveJobRule removes a rule for CI jobs, given its ID or label.
 func (r *Registry) RemoveJobRule(ctx context.Context, req api.RemoveJobRuleRequest) (api.JobRule, error) {
 	if err := r.confirm(ctx); err != nil {
 		return api.JobRule{}, err
@@ -119,18 +120,39 @@ func (r *Registry) RemoveJobRule(ctx context.Context, req api.RemoveJobRuleReque
 	if err != nil {
 		return api.JobRule{}, err
 	}
-	rule, found := rules[req.ID]
-	if !found {
-		return api.JobRule{}, fmt.Errorf("trust rule %.64q: no rule has this ID; see `symkeep cluster trust list`: %w", req.ID, catalog.ErrNotFound)
-	}
-	revoked, err := r.changeRule(ctx, req.ID, catalog.JobRule{}, raftfsm.RemoveJobRule{ID: req.ID})
+	id, err := findRule(rules, req.ID)
 	if err != nil {
 		return api.JobRule{}, err
 	}
-	r.cfg.Logger.Info("trust rule removed", "rule", req.ID, "issuer", rule.Issuer, "by", access.CallerOf(ctx).Origin.String())
-	removed := api.NewJobRule(req.ID, rule)
+	rule := rules[id]
+	revoked, err := r.changeRule(ctx, id, catalog.JobRule{}, raftfsm.RemoveJobRule{ID: id})
+	if err != nil {
+		return api.JobRule{}, err
+	}
+	r.cfg.Logger.Info("trust rule removed", "rule", id, "issuer", rule.Issuer, "by", access.CallerOf(ctx).Origin.String())
+	removed := api.NewJobRule(id, rule)
 	removed.Warnings = revoked
 	return removed, nil
+}
+
+// findRule returns the ID of the rule that has this ID, or else of the only rule that has this label.
+func findRule(rules map[string]catalog.JobRule, name string) (string, error) {
+	if _, found := rules[name]; found {
+		return name, nil
+	}
+	var labelled []string
+	for _, id := range slices.Sorted(maps.Keys(rules)) {
+		if name != "" && rules[id].Label == name {
+			labelled = append(labelled, id)
+		}
+	}
+	switch len(labelled) {
+	case 0:
+		return "", fmt.Errorf("trust rule %.64q: no rule has this ID or label; see `symkeep cluster trust list`: %w", name, catalog.ErrNotFound)
+	case 1:
+		return labelled[0], nil
+	}
+	return "", fmt.Errorf("%d trust rules have the label %.64q; specify one of their IDs: %s: %w", len(labelled), name, strings.Join(labelled, ", "), catalog.ErrConflict)
 }
 
 // ExchangeToken returns a token for a CI job if a rule allows it. The error wraps api.ErrRefused if no rule does, or if the
@@ -140,10 +162,16 @@ func (r *Registry) ExchangeToken(ctx context.Context, req api.ExchangeRequest) (
 	if err != nil {
 		return api.ExchangeResponse{}, fmt.Errorf("%w: %w", err, api.ErrRefused)
 	}
+	claimed := oidc.UnverifiedClaims(req.IDToken)
+	login := describeLogin(issuer, claimed, claimed.IsPerson())
+	defer func() { audit.DescribeLogin(ctx, login) }()
 	if err := r.confirm(ctx); err != nil {
 		return api.ExchangeResponse{}, err
 	}
 	grant, who, err := r.admitJob(ctx, issuer, req.IDToken)
+	if who.login.Verified {
+		login = who.login
+	}
 	switch {
 	case errors.Is(err, catalog.ErrUnavailable), ctx.Err() != nil:
 		r.cfg.Logger.Warn("cannot verify a CI job token", "issuer", issuer, "err", err)
@@ -152,7 +180,18 @@ func (r *Registry) ExchangeToken(ctx context.Context, req api.ExchangeRequest) (
 		r.cfg.Logger.Info("CI job rejected", "issuer", issuer, "err", err)
 		return api.ExchangeResponse{}, fmt.Errorf("%w: %w", err, api.ErrRefused)
 	}
-	return r.jobToken(ctx, issuer, who, grant)
+	token, err := r.jobToken(ctx, issuer, who, grant)
+	login.Token = token.ID
+	return api.ExchangeResponse{Secret: token.Secret, Expires: token.Expires}, err
+}
+
+// describeLogin names a person or a CI job for the audit log.
+func describeLogin(issuer string, claims oidc.Claims, isPerson bool) audit.Login {
+	name := strings.TrimSpace("CI job " + claims.Job())
+	if isPerson {
+		name = claims.Person()
+	}
+	return audit.Login{Name: access.Redact(name), Subject: access.Redact(claims.Subject()), Issuer: access.Redact(issuer)}
 }
 
 // admitJob verifies the token of a job or a person. It returns what the rules allow, and to whom.
@@ -177,8 +216,11 @@ func (r *Registry) admitJob(ctx context.Context, issuer, token string) (catalog.
 	case incomplete != nil:
 		r.cfg.Logger.Warn("login without userinfo", "issuer", issuer, "err", incomplete)
 	}
-	if login != nil || claims.IsPerson() {
-		who := holder{label: shorten(catalog.LoginLabel, claims.Person()), subject: claims.Subject()}
+	isPerson := login != nil || claims.IsPerson()
+	verified := describeLogin(issuer, claims, isPerson)
+	verified.Verified, verified.Rules = true, oidc.MatchingRules(rules, issuer, claims)
+	if isPerson {
+		who := holder{label: shorten(catalog.LoginLabel, claims.Person()), subject: claims.Subject(), login: verified}
 		if login != nil && r.cfg.Catalog.FeatureLevel() >= raftfsm.FeaturePins {
 			who.owner = oidc.OwnerOf(rules, issuer, claims)
 		}
@@ -187,5 +229,5 @@ func (r *Registry) admitJob(ctx context.Context, issuer, token string) (catalog.
 		}
 		return grant, who, err
 	}
-	return grant, holder{label: shorten("CI job", claims.Job())}, err
+	return grant, holder{label: shorten("CI job", claims.Job()), login: verified}, err
 }

@@ -186,3 +186,26 @@ func TestRestrictionsNeedLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestRemoveRuleByLabel(t *testing.T) {
+	r, issuer := newRegistry(clustertest.NewAt(t, raftfsm.FeaturePins)), oidctest.New(t)
+	add := func(claims, label string) string {
+		rule := newRule(issuer.URL, catalog.RoleReader, claims)
+		rule.Label = label
+		return addRule(t, r, rule).ID
+	}
+	add("groups=unlabelled", "")
+	ops, first, second := add("groups=ops", "ops"), add("groups=a", "dev"), add("groups=b", "dev")
+	impostor := add("groups=c", first)
+	for _, tt := range []struct {
+		name, removed string
+		want          error
+	}{
+		{"", "", catalog.ErrNotFound}, {"dev", "", catalog.ErrConflict}, {"ops", ops, nil}, {"ops", "", catalog.ErrNotFound},
+		{first, first, nil}, {"dev", second, nil}, {impostor, impostor, nil},
+	} {
+		if got, err := r.RemoveJobRule(t.Context(), api.RemoveJobRuleRequest{ID: tt.name}); got.ID != tt.removed || !errors.Is(err, tt.want) {
+			t.Errorf("removing %q removed %q, %v, want %q, %v", tt.name, got.ID, err, tt.removed, tt.want)
+		}
+	}
+}

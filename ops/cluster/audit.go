@@ -57,7 +57,11 @@ func writeAudit(w io.Writer, entries []audit.Entry) error {
 	if render.Columns(w) == 0 {
 		rows := [][]string{{"TIME", "NODE", "WHO", "ACTION", "OBJECT", "OUTCOME"}}
 		for _, e := range entries {
-			rows = append(rows, []string{render.Stamp(e.Time), e.Node, e.Origin.String(), e.Action, cmp.Or(e.Object, "-"),
+			who := e.Origin.String()
+			if e.Login != nil {
+				who = e.Who()
+			}
+			rows = append(rows, []string{render.Stamp(e.Time), e.Node, who, e.Action, cmp.Or(e.Object, "-"),
 				string(e.Outcome) + " " + strconv.Itoa(e.Status)})
 		}
 		return render.Table(w, rows)

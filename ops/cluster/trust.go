@@ -165,16 +165,24 @@ func trustList(env ops.Env) *cobra.Command {
 func trustRemove(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
-		Use:   "remove ID",
+		Use:   "remove {ID | LABEL}",
 		Short: "remove a trust rule",
 		Long: "Remove a trust rule so that it accepts no new logins. CI jobs that have already received a\n" +
 			"cluster token can keep using it for up to an hour. Personal tokens that depend on the rule are\n" +
 			"revoked immediately.",
 		Example: "  symkeep cluster trust remove 3fa90c11d2e4",
-		Args:    ops.Args(1, 1, "one rule ID"),
+		Args:    ops.Args(1, 1, "one rule's ID or label"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			removed, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).RemoveJobRule, api.RemoveJobRuleRequest{ID: args[0]})
-			return r.printJobRules(env, []api.JobRule{removed}, err)
+			if err != nil {
+				return err
+			}
+			render.WriteHints(env.Stderr, removed.LimitHints)
+			name := removed.ID
+			if removed.Label != "" {
+				name += " (" + removed.Label + ")"
+			}
+			return r.printer(env).Line(removed, "removed the trust rule %s", name)
 		},
 	}
 	r.flags(c.Flags())

@@ -36,6 +36,7 @@ type Entry struct {
 	Object  string          `json:"object,omitempty"`  // id of a package, or other parts of the path
 	Details json.RawMessage `json:"details,omitempty"` // body of the request, where it cannot hold a secret
 	Change  string          `json:"change,omitempty"`  // what the request changed, if it does not show this itself: see Describe
+	Login   *Login          `json:"login,omitempty"`   // only for a login with OpenID Connect
 	Outcome Outcome         `json:"outcome"`
 	Status  int             `json:"status,omitempty"` // of HTTP
 	Error   string          `json:"error,omitempty"`

@@ -25,12 +25,18 @@ func OwnerOf(rules map[string]catalog.JobRule, issuer string, c Claims) *catalog
 	if owner.Name == "" || catalog.CheckText("name", owner.Name, maxOwnerName) != nil {
 		owner.Name = owner.ID
 	}
+	owner.Rules = MatchingRules(rules, issuer, c)
+	return owner
+}
+
+// MatchingRules returns the sorted IDs of the rules that accept the claims.
+func MatchingRules(rules map[string]catalog.JobRule, issuer string, c Claims) (ids []string) {
 	for _, id := range slices.Sorted(maps.Keys(rules)) {
 		if rules[id].Issuer == issuer && len(differences(rules[id], c)) == 0 {
-			owner.Rules = append(owner.Rules, id)
+			ids = append(ids, id)
 		}
 	}
-	return owner
+	return ids
 }
 
 // An Allowance describes the personal tokens that a session may create. The zero value allows none.

@@ -89,6 +89,19 @@ func IssuerOf(token string) (string, error) {
 	return claims.Issuer, nil
 }
 
+// UnverifiedClaims returns what a token says, or nil if it is malformed. The result is for logs, and must not decide anything.
+func UnverifiedClaims(token string) (claims Claims) {
+	parts := strings.Split(token[:min(len(token), MaxToken)], ".")
+	if len(parts) != 3 {
+		return nil
+	}
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil || json.Unmarshal(payload, &claims) != nil {
+		return nil
+	}
+	return claims
+}
+
 // Verify returns the claims of a token if the issuer has signed it and it has not expired. It does not compare
 // the audience: Match does. If the keys of the issuer cannot be fetched, the error wraps catalog.ErrUnavailable.
 // Any other error is about the token, and its text may be shown to the sender.

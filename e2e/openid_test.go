@@ -60,11 +60,11 @@ func TestOpenIDProvider(t *testing.T) {
 		admitted bool
 		want     string
 	}{
-		{"member", byGroup, "ann", true, "login of ann@example.org"},
+		{"member", byGroup, "ann", true, ">ann@example.org</span>"},
 		{"no member", byGroup, "bob", false, "guests"},
-		{"verified address, and the scope groups is refused", byEmail, "ann", true, "login of ann@example.org"},
+		{"verified address, and the scope groups is refused", byEmail, "ann", true, ">ann@example.org</span>"},
 		{"unverified address", byEmail, "bob", false, "your email address is not verified"},
-		{"own scope", byTeam, "ann", true, "login of ann"},
+		{"own scope", byTeam, "ann", true, ">ann</span>"},
 		{"own scope is refused", forbidden, "ann", false, "--login-scopes"},
 	} {
 		path, page := logInAtProvider(t, tt.node, tt.person)

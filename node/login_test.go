@@ -35,7 +35,7 @@ func TestLogin(t *testing.T) {
 		if _, err := n.AddJobRule(t.Context(), api.JobRule{Issuer: issuer.URL, Audience: oidctest.Client, Claims: map[string]string{"groups": "developers"}, Role: catalog.RoleReader}); err != nil {
 			t.Fatal(err)
 		}
-		if status, path, body := open("GET", login); status != 200 || path != wanted || !strings.Contains(body, "login of ann@example.com") {
+		if status, path, body := open("GET", login); status != 200 || path != wanted || !strings.Contains(body, ">ann@example.com</span>") {
 			t.Errorf("login = %d, leads to %s, want %s with the name:\n%s", status, path, wanted, body)
 		}
 		if status, path, _ := open("GET", root+"/ui/login/provider?next=/ui/find%3Ffile="+strings.Repeat("a", 7000)); status != 200 || path != "/ui/" {
@@ -63,7 +63,7 @@ func TestLoginProviders(t *testing.T) {
 			return p
 		}
 		noUserInfo := func(p *oidctest.Provider) { p.UserInfo = nil }
-		const ann = "login of ann@example.com"
+		const ann = ">ann@example.com</span>"
 		for _, tt := range []struct {
 			name     string
 			provider oidctest.Provider
@@ -81,7 +81,7 @@ func TestLoginProviders(t *testing.T) {
 			},
 			{"GitLab", oidctest.GitLab(), "groups=developers/tools", true, ann},
 			{"GitLab, other group", oidctest.GitLab(), "groups=admins", false, "developers/tools"},
-			{"Entra, app role", oidctest.Entra(), "roles=reader", true, "login of ann@corp.example.com"},
+			{"Entra, app role", oidctest.Entra(), "roles=reader", true, ">ann@corp.example.com</span>"},
 			{"Entra, groups", oidctest.Entra(), "roles=a roles=b groups=0a1b roles=c", false, "too many groups"},
 			{"Entra, address", oidctest.Entra(), "email=ann@example.com", false, "xms_edov"},
 			{"Entra, verified address", change(oidctest.Entra(), func(p *oidctest.Provider) { p.IDToken["xms_edov"] = true }), "email=ann@example.com", true, ann},

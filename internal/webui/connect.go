@@ -46,6 +46,7 @@ func (u *UI) connect(r request) (*Page, error) {
 	}
 	v.Get = s.download(programs.Programs)
 	v.Own = u.ownTokens(r)
+	v.fillInNewToken(r)
 	v.Prepare.SelfService = v.Own != nil && v.Own.Limit != ""
 	v.Prepare.SignIn = u.signIn != nil && !r.who.SingleSignOn
 	p := &Page{Title: "Connect", Template: "connect", Script: "connect.js"}

@@ -69,6 +69,7 @@ type preparation struct {
 	Authority string // URL of ca.crt; empty unless the certificate is the cluster's own
 
 	SelfService bool // the visitor may create a personal token
+	NewToken    bool // the settings contain the token that the visitor has just created
 	SignIn      bool // single sign-on is available, and the visitor has not used it
 }
 

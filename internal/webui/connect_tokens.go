@@ -2,9 +2,11 @@ package webui
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/render"
 )
 
@@ -36,6 +38,26 @@ func (u *UI) ownTokens(r request) *ownTokens {
 		}
 	}
 	return v
+}
+
+// tokenPlaceholder stands for the token in the settings for debuggers.
+const tokenPlaceholder = "skd_TOKEN"
+
+// fillInNewToken puts a debugger token that the visitor has just created into the settings. Nodes store only hashes of tokens, so this
+// is the only page that can contain it.
+func (v *connectView) fillInNewToken(r request) {
+	n, ok := r.Context().Value(noticeKey{}).(*notice)
+	if !ok || !strings.HasPrefix(n.Secret, string(access.Debugger)) {
+		return
+	}
+	v.Prepare.NewToken = true
+	for _, group := range v.Groups {
+		for _, g := range group.Guides {
+			for i, setting := range g.Settings {
+				g.Settings[i] = strings.ReplaceAll(setting, tokenPlaceholder, n.Secret)
+			}
+		}
+	}
 }
 
 // Stamp returns the cell for a time.

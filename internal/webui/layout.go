@@ -38,6 +38,9 @@ type view struct {
 	Query   string       // content of the search field
 }
 
+// Visitor returns the name of the person who is logged in, or else the label of their token.
+func (v view) Visitor() string { return strings.TrimPrefix(v.Who.Label, catalog.LoginLabel+" ") }
+
 // Refused reports whether the page shows the error of a form whose address ends in action.
 func (v view) Refused(action string) bool {
 	return v.Notice != nil && v.Notice.posted != nil && path.Base(v.Notice.posted.URL.Path) == action

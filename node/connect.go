@@ -27,7 +27,8 @@ import (
 	"symkeep/raftfsm"
 )
 
-// These parts of a node answer requests. They are embedded, so Node has their exported methods.
+// These parts of a node answer requests. Node embeds them under these names, because their methods are part of its released API.
+// A new part should be a named field.
 type (
 	explainer      = explain.Explainer
 	fileReader     = child.KeyReader
@@ -91,7 +92,7 @@ func (n *Node) connectReports() {
 		ClusterID: n.ClusterID, RowDigests: n.rowDigests, Checked: n.validator.Checked, Uploads: n.Sessions,
 		Unconfirmed: n.unconfirmedError, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
 		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
-		Bootstrap: n.bootstrap.Waiting, Founding: n.foundingError, LocalPorts: n.localPorts(),
+		Bootstrap: n.bootstrap.Waiting, Founding: n.foundingError, LocalPorts: n.localPorts(), LargeReleases: n.releases.LargeReleases,
 	}
 	if n.certificate != nil {
 		cfg.CertificateExpires = n.certificate.Expires

@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/sys/slowlog"
 	"symkeep/node/diskwatch"
 	"symkeep/node/report"
 	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 )
 
 // A DiskConfig says how a node treats its disk. The zero value is right for all but tests.
@@ -27,7 +30,7 @@ func (n *Node) runDiskWatch(ctx context.Context) error {
 	n.disk.RestWhile(n.leader.Clock().Resting)
 	return n.disk.Run(ctx, n.entered, func(err error) {
 		n.hang(err)
-		n.severing.Go(func() { n.raiseHung(err) })
+		n.stragglers.Go(func() { n.raiseHung(err) })
 	})
 }
 
@@ -75,14 +78,20 @@ func (n *Node) runDiskDuties(ctx context.Context) error {
 
 // openCatalog opens the catalog, and first makes the file smaller if most of it is free.
 func (n *Node) openCatalog(path string) (*raftfsm.FSM, error) {
+	defer slowlog.Step(n.log, "opening the catalog, which may have to be checked after a crash")()
 	sp, err := n.blobs.Space()
 	if err == nil {
 		err = raftfsm.Compact(path, sp.Avail, n.log)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, schema.ErrDamaged) { // Open reports that
 		n.log.Warn("cannot compact the catalog", "err", err)
 	}
 	return raftfsm.Open(path)
+}
+
+// failIndex stops the node after a commit of local.db with an unknown outcome. The next start compares the index with the files.
+func (n *Node) failIndex(err error) {
+	n.fail(fmt.Errorf("check the free space and the kernel log, then restart the node: %w", err))
 }
 
 // refusesFiles returns why this node takes no new files now.

@@ -134,7 +134,7 @@ func TestHungDisk(t *testing.T) {
 	if err := thaw(disk); err != nil {
 		t.Fatal("thaw: ", err)
 	}
-	n.severing.Wait() // all of it comes to an end once the disk answers
+	n.stragglers.Wait() // all of it comes to an end once the disk answers
 	n.cfg.Exit = nil
 	n.start()
 	awaitHealthy(t, nodes...)

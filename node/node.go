@@ -110,17 +110,17 @@ type Node struct {
 	symbols   *symbolicate.Service
 	bootstrap *bootstrap.Election
 
-	end      *ending
-	severing sync.WaitGroup // what may outlive Run after a disk has hung
-	mailing  sync.WaitGroup // mails go on for a moment after the duties of the leader who sends them
-	stream   atomic.Pointer[peernet.Stream]
-	disk     *diskwatch.Watch
-	guard    *raftstore.Guard
-	alarms   *report.Alarms
-	rows     rowCheck
-	enrolled atomic.Bool // this node has been a member since its start
-	stopping atomic.Bool
-	serving  atomic.Bool // clients have sent requests in the last few seconds
+	end        *ending
+	stragglers sync.WaitGroup // goroutines that may outlive Run after a disk has hung
+	mailing    sync.WaitGroup // mails go on for a moment after the duties of the leader who sends them
+	stream     atomic.Pointer[peernet.Stream]
+	disk       *diskwatch.Watch
+	guard      *raftstore.Guard
+	alarms     *report.Alarms
+	rows       rowCheck
+	enrolled   atomic.Bool // this node has been a member since its start
+	stopping   atomic.Bool
+	serving    atomic.Bool // clients have sent requests in the last few seconds
 
 	certificate *conns.CertificateFiles // nil: no files were named
 	auditLog    *audit.Log
@@ -164,7 +164,7 @@ func New(cfg Config) (n *Node, err error) {
 	if n.id, err = datadir.Open(cfg.DataDir); err != nil {
 		return n, err
 	}
-	if n.blobs, err = blobstore.Open(blobstore.Config{Dir: cfg.DataDir, FS: cfg.fs, Marks: cfg.Disk.Marks, Logger: n.log}); err != nil {
+	if n.blobs, err = blobstore.Open(blobstore.Config{Dir: cfg.DataDir, FS: cfg.fs, Marks: cfg.Disk.Marks, Logger: n.log, Fail: n.failIndex}); err != nil {
 		return n, err
 	}
 	if n.cache, err = blobstore.OpenCache(n.blobs, cfg.CacheBytes); err != nil {
@@ -509,7 +509,7 @@ func (n *Node) raftDir() string { return filepath.Join(n.cfg.DataDir, "raft") }
 // process is to end.
 func (n *Node) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
-	n.severing.Go(func() { ended <- n.run(ctx) })
+	n.stragglers.Go(func() { ended <- n.run(ctx) })
 	select {
 	case err := <-ended:
 		return err
@@ -540,25 +540,9 @@ func (n *Node) run(ctx context.Context) (err error) {
 	context.AfterFunc(coreCtx, stopEdge) // a failed worker closes the edge too
 	defer n.locator.Close()
 
-	for _, work := range []func(context.Context) error{
-		n.leader.Suspended.Run, n.listener.Run, n.gossip.Run, n.runAddress, n.runElection, n.memberChanges.Run, n.runLeadership, n.validator.Run,
-		n.ingester.Run, n.runChanges, n.runPeerChanges, n.runReplication, n.runShares, n.runSettingsCheck, n.runDiskWatch, n.runDiskDuties, n.alarms.Run, n.runRowCheck, n.runTransferWatch, n.runElectionWatch, n.runMemberWatch, n.tokenRegistry.Run, n.RunMisses, n.RunStatistics, n.RunUses, n.releases.Run,
-		n.runBootstrap, n.runFounding, n.runRolloutProbe, n.runCertificate, n.auditLog.Run, n.runNotifySetup, n.upstreams.Run, n.chunks.Run, n.symbols.Run, n.backups.Run,
-	} {
+	for _, work := range n.workers(servers, stopEdge) {
 		core.Go(func() error { return work(coreCtx) })
 	}
-	core.Go(func() error { return n.reporter.RunBackupWatch(coreCtx) })
-	core.Go(func() error { return n.runEnding(coreCtx, stopEdge) })
-	core.Go(func() error { return n.runErase(coreCtx, servers.debuggers) })
-	core.Go(func() error {
-		n.fsm.MaintainIndex(coreCtx, n.log)
-		return nil
-	})
-	core.Go(func() error { return n.runRepairPriority(coreCtx, servers.public) })
-	core.Go(func() error { return n.runLocal(coreCtx, servers.debuggers) })
-	core.Go(func() error { return servers.history.Run(coreCtx) })
-	core.Go(func() error { return servers.peer.Run(coreCtx, n.listener.HTTP) })
-	core.Go(func() error { return servers.join.Run(coreCtx, n.listener.Join) })
 	core.Go(func() error {
 		defer stopCore()
 		edge, edgeRun := errgroup.WithContext(edgeCtx)

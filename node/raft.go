@@ -82,6 +82,7 @@ func (n *Node) openConsensus(stream raft.StreamLayer) (*consensus, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("raft: %w", err), transport.Close(), store.Close())
 	}
+	answering.BeforeAppend = store.MatchSnapshot
 	answering.Start(r)
 	return &consensus{raft: r, store: store, transport: transport, answering: answering}, nil
 }

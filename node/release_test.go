@@ -122,3 +122,36 @@ func TestBinaryWithoutCode(t *testing.T) {
 		}
 	})
 }
+
+// TestUploadsWithoutCommitStayPinned pushes one version over and over, as an uploader without Git does.
+func TestUploadsWithoutCommitStayPinned(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		push := func(i int, labels map[string]string) {
+			file := breakpad(uint64(i), 100)
+			n.finish(n.openAs(api.OpenRequest{IdempotencyKey: fmt.Sprint(i), Product: "shop", Version: "1.0", Labels: labels}, file), file)
+		}
+		isWarned := func() bool {
+			report, err := n.CheckCluster(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			return slices.ContainsFunc(report.Checks, func(c api.CheckResult) bool { return c.Check == "releases" && c.Level == api.CheckWarning })
+		}
+		push(0, map[string]string{catalog.LabelTag: "v1.0", catalog.LabelCommit: "4f2a91c0"})
+		if isWarned() {
+			t.Error("the cluster check warns about a release with one package")
+		}
+		const uploads = catalog.LargeRelease + 1
+		for i := range uploads {
+			push(1+i, nil)
+		}
+		r, err := n.c.CheckRelease(t.Context(), api.ReleaseRequest{Product: "shop", Version: "1.0"})
+		if err != nil || len(r.Pinned) != 1+uploads {
+			t.Errorf("%d packages are pinned, %v, want %d", len(r.Pinned), err, 1+uploads)
+		}
+		if !isWarned() {
+			t.Error("the cluster check does not warn about the release")
+		}
+	})
+}

@@ -93,7 +93,7 @@ func (n *Node) hang(err error) {
 		n.exitAfter(2 * hangPatience)
 		close(n.end.hung)
 		n.end.is(err)
-		n.severing.Go(func() { // the log may be on the disk that hangs
+		n.stragglers.Go(func() { // the log may be on the disk that hangs
 			n.log.Error("shutting down after a fatal problem", "node", n.name, "err", err)
 		})
 	})
@@ -105,7 +105,7 @@ func (n *Node) sever() {
 	n.peerLn.Close()
 	n.fence()
 	shutSockets(n.httpLn.Addr(), n.peerLn.Addr())
-	n.severing.Go(func() { _ = n.gossip.Close() }) // its sockets are closed before it waits for anybody
+	n.stragglers.Go(func() { _ = n.gossip.Close() }) // its sockets are closed before it waits for anybody
 }
 
 // Live reports whether the node's own parts work: a supervisor ends a node that

@@ -320,7 +320,7 @@ func TestHangAfterFailure(t *testing.T) {
 		n.fail(failed)
 		n.hang(errors.New("disk hangs"))
 		n.hang(errors.New("disk hangs still"))
-		n.severing.Wait()
+		n.stragglers.Wait()
 		select {
 		case <-n.end.hung:
 		default:

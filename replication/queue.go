@@ -12,6 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/boltdb"
 )
 
 // The queue's buckets in local.db, version 2: "resync-items-2" maps a digest to its
@@ -54,7 +55,7 @@ const longestWait = firstRetry << maxDoubling * 5 / 4
 // queue is the durable list of blobs to look at. An item leaves it only when its
 // work is done.
 type queue struct {
-	db *bolt.DB
+	db *boltdb.DB
 
 	writing sync.Mutex // held over a transaction and what follows its commit
 
@@ -110,7 +111,7 @@ type outcome struct {
 	moved  *item
 }
 
-func openQueue(db *bolt.DB) (*queue, error) {
+func openQueue(db *boltdb.DB) (*queue, error) {
 	q := &queue{db: db}
 	return q, db.Update(func(tx *bolt.Tx) error {
 		for _, b := range oldBuckets {

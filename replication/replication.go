@@ -212,7 +212,7 @@ func New(cfg Config) (*Replicator, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	q, err := openQueue(cfg.Store.DB().DB)
+	q, err := openQueue(cfg.Store.DB())
 	if err != nil {
 		return nil, fmt.Errorf("replication: queue: %w", err)
 	}

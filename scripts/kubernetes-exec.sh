@@ -7,7 +7,7 @@
 # Needs: root, git history, go.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-released=2f25d8bb
+released=3a8b2085
 [ "$(id -u)" = 0 ] || exec "$@" # the tests that need root are skipped
 if [ -z "${SYMKEEP_OLD_BIN:-}" ] && git -C "$root" cat-file -e "$released^{commit}" 2>/dev/null; then
 	export SYMKEEP_OLD_BIN=$root/tmp/symkeep-$released

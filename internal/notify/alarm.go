@@ -82,9 +82,9 @@ var advice = map[catalog.AlarmCode][]string{
 		"clears automatically.",
 	},
 	catalog.AlarmMemory: {
-		"A module could not be symbolicated, or a package could not be validated. Increase",
-		"--validator-memory on all nodes, and restart them one at a time. The restart also",
-		"clears the alarm.",
+		"A module could not be symbolicated, or a package could not be validated. Raise the",
+		"limit that the alarm names on all nodes, and restart them one at a time. The restart",
+		"also clears the alarm.",
 	},
 	catalog.AlarmNodeDead: {
 		"The other nodes still serve files and accept pushes, but another failure may stop the",

@@ -62,6 +62,11 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	if in.rules, err = r.fsm.JobRules(); err != nil {
 		return api.CheckReport{}, err
 	}
+	if r.cfg.LargeReleases != nil {
+		if in.largeReleases, err = r.cfg.LargeReleases(ctx); err != nil {
+			return api.CheckReport{}, err
+		}
+	}
 	return in.report(), nil
 }
 
@@ -80,8 +85,9 @@ type inspection struct {
 	rules    map[string]catalog.JobRule
 	now      time.Time
 
-	cannotNotify string // see Config
-	founding     error  // see Config
+	cannotNotify  string   // see Config
+	founding      error    // see Config
+	largeReleases []string // see Config
 }
 
 // A checklist collects the results of one check.
@@ -104,6 +110,7 @@ func (in *inspection) report() api.CheckReport {
 		{"members", in.members}, {"quorum", in.quorum}, {"storage", in.storage}, {"clock", in.clocks}, {"fsync", in.syncs}, {"ports", in.ports}, {"join", in.joinAddresses},
 		{"versions", in.versions}, {"disk", in.disks}, {"layout", in.layouts}, {"copies", in.copies},
 		{"catalog", in.catalogs}, {"mail", in.mails}, {"alarms", in.alarms}, {"tokens", in.tokensInUse}, {"backup", in.backup},
+		{"releases", in.releases},
 	} {
 		l := checklist{check: c.name}
 		if fine := c.run(&l); len(l.results) == 0 {
@@ -503,6 +510,13 @@ func (in *inspection) backup(l *checklist) string {
 		l.add(api.CheckWarning, "", do, "%s", found)
 	}
 	return found
+}
+
+func (in *inspection) releases(l *checklist) string {
+	for _, warning := range in.largeReleases {
+		l.add(api.CheckWarning, "", "run `symkeep package unpin ID` for the builds that were not shipped", "%s", warning)
+	}
+	return fmt.Sprintf("no pinned release has more than %d packages", catalog.LargeRelease)
 }
 
 func (in *inspection) alarms(l *checklist) string {

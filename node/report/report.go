@@ -70,6 +70,8 @@ type Config struct {
 	Bootstrap func() error // returns why this node has not created its cluster yet, or nil; may be nil
 	Founding  func() error // returns an error while a new cluster waits for its expected nodes; may be nil
 
+	LargeReleases func(context.Context) ([]string, error) // returns a warning for each oversized pinned release; may be nil
+
 	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none
 }
 

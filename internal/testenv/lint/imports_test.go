@@ -2,57 +2,64 @@ package lint_test
 
 import (
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// ranks is the one direction of imports: a room may import rooms of a lower rank
-// and its own packages. Rooms of one rank never see each other.
-var ranks = map[string]int{
-	"internal/testenv/tooltest": -1, "internal/testenv/syncfault": -1, // the tests of every package may import them
-
-	"internal/sys": 0, "internal/testenv/freeport": 0, "internal/testenv/fulltest": 0, "internal/testenv/memnet": 0, "internal/symid": 0, "internal/api/health": 0, "docs": 0,
-
-	"internal/symfile": 1, "internal/store/cab": 1, "internal/catalog": 1, "internal/serve/misses": 1, "internal/testenv/locktest": 1,
-
-	"internal/files/container": 2, "internal/auth/nodeauth": 2, "internal/auth/access": 2, "internal/auth/audit": 2, "internal/auth/oidc": 2,
-	"internal/api/upload": 2, "internal/upstream": 2, "internal/store/diskcache": 2, "internal/crash/addrmap": 2, "internal/store/bucket": 2,
-	"internal/crash/paste": 2, "internal/crash/profiles": 2, "internal/files/exported": 2, "internal/store/lineage": 2,
-
-	"internal/validate": 3, "internal/store/blobstore": 3, "internal/api": 3, "node/internal/gossip": 3, "node/internal/verdictcache": 3,
-	"internal/serve/share": 3, "internal/files/symstore": 3, "internal/files/srcindex": 3, "internal/files/sourcebundle": 3,
-	"node/internal/unfinished": 3, "internal/store/bucket/repo": 3, "internal/store/bucket/download": 4,
-
-	"internal/files/extract": 4, "internal/files/walk": 4, "internal/crash/loaded": 4, "internal/crash/cause": 4, "internal/crash/unwind": 4,
-	"internal/crash/signature":  4,
-	"internal/serve/requestlog": 4, "internal/serve/deliver": 4, "internal/serve/ranking": 4, "internal/peerapi": 4,
-
-	"internal/crash/texts": 5, "internal/render": 5, "internal/crash/dumps": 6,
-
-	"internal/notify": 7, "internal/webui": 7, "raftfsm": 7, "replication": 7, "symhttp": 7, "agent": 7, "internal/crash/inputs": 7,
-
-	"node/cluster": 8, // what the other parts of a node use it through
-	"node/datadir": 8, "node/programs": 8, "node/liblog": 8, "node/suspend": 8, "node/clusterkey": 8, "node/internal/livepeers": 8,
-	"node/internal/membudget": 8,
-
-	"node/child": 9, "node/members": 9, "node/peernet": 9, "node/raftstore": 9, "node/internal/releases": 9, "node/internal/deletion": 9, "node/internal/bucketbackup/savedcatalog": 9,
-
-	"node/diskwatch": 10, "node/explain": 10, "node/ingest": 10, "node/leader": 10, "node/lookup": 10, "node/offline": 10, "node/tokens": 10,
-	"node/shares": 10, "node/retention": 10, "node/statistics": 10, "node/validation": 10, "node/upstream": 10, "node/chunks": 10,
-	"node/symbolicate": 10, "node/stacks": 10, "node/internal/bucketbackup": 10, "node/internal/heartbeat": 10, "node/internal/providers": 10,
-
-	"node/membership": 11, "node/missing": 11, "node/internal/history": 11, "node/packages": 11,
-	"node/report": 12,
-
-	"node": 13, "ops": 13,
-	"cmd": 14,
-	"e2e": 15,
-
-	"internal/testenv/lint": 16,
+// layers lists the components from the bottom up. A component is a directory with its subdirectories. It may import its own packages
+// and those of lower layers, but no other component in its layer.
+var layers = [][]string{
+	// The tests of every package may import these.
+	{"internal/testenv/syncfault", "internal/testenv/tooltest"},
+	{
+		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/freeport",
+		"internal/testenv/fulltest", "internal/testenv/memnet",
+	},
+	{"internal/catalog", "internal/serve/misses", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},
+	{
+		"internal/api/upload", "internal/auth/access", "internal/auth/audit", "internal/auth/nodeauth", "internal/auth/oidc",
+		"internal/crash/addrmap", "internal/crash/paste", "internal/crash/profiles", "internal/files/container",
+		"internal/files/exported", "internal/store/bucket", "internal/store/diskcache", "internal/store/lineage",
+		"internal/upstream",
+	},
+	{
+		"internal/api", "internal/files/sourcebundle", "internal/files/srcindex", "internal/files/symstore",
+		"internal/serve/share", "internal/store/blobstore", "internal/store/bucket/repo", "internal/validate",
+		"node/internal/gossip", "node/internal/unfinished", "node/internal/verdictcache",
+	},
+	{
+		"internal/crash/cause", "internal/crash/loaded", "internal/crash/signature", "internal/crash/unwind",
+		"internal/files/extract", "internal/files/walk", "internal/peerapi", "internal/serve/deliver", "internal/serve/ranking",
+		"internal/serve/requestlog", "internal/store/bucket/download",
+	},
+	{"internal/crash/texts", "internal/render"},
+	{"internal/crash/dumps"},
+	{"agent", "internal/crash/inputs", "internal/notify", "internal/webui", "raftfsm", "replication", "symhttp"},
+	// The other parts of a node reach the cluster through node/cluster.
+	{
+		"node/cluster", "node/clusterkey", "node/datadir", "node/internal/livepeers", "node/internal/membudget", "node/liblog",
+		"node/programs", "node/suspend",
+	},
+	{
+		"node/child", "node/internal/bucketbackup/savedcatalog", "node/internal/deletion", "node/internal/releases",
+		"node/members", "node/peernet", "node/raftstore",
+	},
+	{
+		"node/chunks", "node/diskwatch", "node/explain", "node/ingest", "node/internal/bucketbackup", "node/internal/heartbeat",
+		"node/internal/providers", "node/leader", "node/lookup", "node/offline", "node/retention", "node/shares", "node/stacks",
+		"node/statistics", "node/symbolicate", "node/tokens", "node/upstream", "node/validation",
+	},
+	{"node/internal/history", "node/membership", "node/missing", "node/packages"},
+	{"node/report"},
+	{"node", "ops"},
+	{"cmd"},
+	{"e2e"},
+	{"internal/testenv/lint"},
 }
 
-// doors are the only rooms that may import a dependency.
-var doors = map[string][]string{
+// importers lists the only components that may import a dependency.
+var importers = map[string][]string{
 	"github.com/hashicorp/memberlist":  {"node/internal/gossip"},
 	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/cluster", "node/internal/heartbeat", "node/leader", "node/liblog", "node/membership", "node/offline", "node/peernet", "node/raftstore", "node/report", "e2e"}, // tests write logs of their own
 	"github.com/hashicorp/raft-boltdb": {"raftfsm", "node/raftstore"},
@@ -67,10 +74,15 @@ var doors = map[string][]string{
 	"github.com/coreos/go-oidc":        {"internal/auth/oidc"},
 }
 
-// room returns the room that the directory is in: the nearest directory with a rank. Below node, each part needs a rank of its own.
-func room(dir string) string {
+// layerOf returns the index of a component in layers, or -1.
+func layerOf(component string) int {
+	return slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, component) })
+}
+
+// componentOf returns the nearest directory that is listed in layers. Each part below node must be listed itself.
+func componentOf(dir string) string {
 	for d := dir; d != "."; d = path.Dir(d) {
-		if _, ok := ranks[d]; ok && (d != "node" || dir == d) {
+		if layerOf(d) >= 0 && (d != "node" || dir == d) {
 			return d
 		}
 	}
@@ -89,35 +101,27 @@ func TestImportDirection(t *testing.T) {
 		if f.path == "agent/node_test.go" {
 			continue // the agent's tests run against a real node
 		}
-		from := room(f.dir())
-		rank, known := ranks[from]
-		if !known {
-			t.Errorf("%s: %s is no room of the design: put the code into one, or give it a rank here", f.path, from)
+		from := componentOf(f.dir())
+		layer := layerOf(from)
+		if layer < 0 {
+			t.Errorf("%s: %s is in no layer: move the code into a component, or add it to the layers", f.path, from)
 			continue
 		}
 		for _, imp := range f.imports {
 			dir, ours := strings.CutPrefix(imp, module+"/")
-			if to := room(dir); ours && to != from && ranks[to] >= rank {
-				t.Errorf("%s: %s imports %s: imports go from higher rooms to lower ones, never to siblings; declare an interface and let node connect them",
-					f.path, from, to)
+			if to := componentOf(dir); ours && to != from && layerOf(to) >= layer {
+				t.Errorf("%s: %s imports %s, which is not in a lower layer; declare an interface and let node connect them", f.path, from, to)
 			}
 		}
 	}
 }
 
-func TestDependenciesHaveDoors(t *testing.T) {
+func TestRestrictedDependencies(t *testing.T) {
 	for _, f := range sources(t) {
 		for _, imp := range f.imports {
-			for dep, rooms := range doors {
-				if !within(imp, dep) {
-					continue
-				}
-				open := false
-				for _, r := range rooms {
-					open = open || room(f.dir()) == r
-				}
-				if !open {
-					t.Errorf("%s: imports %s, whose only doors are %s", f.path, imp, strings.Join(rooms, " and "))
+			for dep, allowed := range importers {
+				if within(imp, dep) && !slices.Contains(allowed, componentOf(f.dir())) {
+					t.Errorf("%s: imports %s, which only %s may import", f.path, imp, strings.Join(allowed, " and "))
 				}
 			}
 		}
@@ -128,23 +132,23 @@ func TestDependenciesHaveDoors(t *testing.T) {
 func TestRulesApply(t *testing.T) {
 	seen := map[string]bool{}
 	for _, f := range sources(t) {
-		seen[room(f.dir())] = true
+		seen[componentOf(f.dir())] = true
 		for _, imp := range f.imports {
-			for dep := range doors {
+			for dep := range importers {
 				if within(imp, dep) {
 					seen[dep] = true
 				}
 			}
 		}
 	}
-	for r := range ranks {
-		if !seen[r] {
-			t.Errorf("room %s has no Go file: remove its rank or correct it", r)
+	for _, component := range slices.Concat(layers...) {
+		if !seen[component] {
+			t.Errorf("%s has no Go file: remove it from the layers, or correct it", component)
 		}
 	}
-	for dep := range doors {
+	for dep := range importers {
 		if !seen[dep] {
-			t.Errorf("nothing imports %s: remove its doors or correct them", dep)
+			t.Errorf("nothing imports %s: remove it from the importers, or correct it", dep)
 		}
 	}
 }

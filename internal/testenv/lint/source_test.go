@@ -230,7 +230,7 @@ func TestCommandsPrintToEnv(t *testing.T) {
 // On Windows, a rename fails while a virus scanner has the file open. Package durable retries it.
 func TestRenamesAreRetried(t *testing.T) {
 	for _, f := range sources(t) {
-		if f.isTest() || f.dir() == "internal/sys/durable" || room(f.dir()) == "e2e" {
+		if f.isTest() || f.dir() == "internal/sys/durable" || componentOf(f.dir()) == "e2e" {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

@@ -19,6 +19,9 @@ import (
 type Transport struct {
 	peernet.Transport
 
+	// BeforeAppend, if set before Start, may change a request with entries before Raft gets it.
+	BeforeAppend func(*raft.Raft, *raft.AppendEntriesRequest)
+
 	confirmed  *confirmations
 	pace       nonvoterPace
 	requests   chan raft.RPC // read by the main loop
@@ -43,6 +46,9 @@ func (t *Transport) Start(r *raft.Raft) {
 		for {
 			select {
 			case rpc := <-t.Transport.Consumer():
+				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && t.BeforeAppend != nil {
+					t.BeforeAppend(r, request)
+				}
 				t.deliver(rpc)
 			case <-t.closed:
 				return

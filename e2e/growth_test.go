@@ -71,7 +71,7 @@ func (g *growth) step(size int) {
 		n := g.add(fmt.Sprint("n", len(g.nodes)+1))
 		n.env = append(n.env, "SYMKEEP_CLUSTER_KEY="+strings.Repeat("5a", 32)) // with TLS, connections cost as much as between real hosts
 		if n == g.nodes[0] {
-			n.start()
+			g.startFounder()
 			continue
 		}
 		n.flags = append(n.flags, "--join", g.nodes[0].gossip)
@@ -88,6 +88,14 @@ func (g *growth) step(size int) {
 	push := g.measurePush()
 	g.rows = append(g.rows, fmt.Sprintf("| %d | %.0f s | %d | %d | %.0f | %s | %.1f s |",
 		size, settled.Seconds(), g.term-max(termBefore, 2), g.deaths()-deathsBefore, g.peakLoad, idle, push.Seconds())) // the founder leads in term 2
+}
+
+// startFounder starts the first node and opens its API, because a cluster with a key requires tokens by default.
+func (g *growth) startFounder() {
+	founder := g.nodes[0]
+	founder.start()
+	eventually(g.t, "the founder leads", func() error { return g.allRespond(g.t.Context(), "/readyz?for=ingest") })
+	mustRun(g.t, 0, "", "cluster", "access", "--api", "open", "--data-dir", founder.dir)
 }
 
 // pause waits, and ends the test if the machine stays overloaded.

@@ -47,7 +47,8 @@ type (
 // connectParts creates the parts that answer requests. The stores and the clients of the node must be open.
 func (n *Node) connectParts(c cluster.Client) {
 	upToDate := func(ctx context.Context) error { return n.vouch(ctx, c) }
-	n.locator = lookup.New(n.fsm, lookup.MissConditions{UpToDate: upToDate, Compared: n.unconfirmedError}, n.members, n.peers, n.started)
+	conditions := lookup.MissConditions{UpToDate: upToDate, Compared: n.unconfirmedError, LeaseAges: n.leader.LeaseAges}
+	n.locator = lookup.New(n.fsm, conditions, n.members, n.peers, n.started)
 	n.explainer = explain.New(n.id.Node, n.fsm, c, n.peers, n.upstreams)
 	n.releases = releases.New(n.fsm, c, n.upstreams, n.log, n.explainer.Behind)
 	explain.UseWaivers(n.explainer, n.releases.WaiversOf)

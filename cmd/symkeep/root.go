@@ -72,7 +72,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.AddCommand(ops.Commands(env)...)
 	root.AddCommand(service.Command(env, runServiceNode), release.Command(env))
 	root.AddCommand(cluster.Command(env), find.Command(env), fetch.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, ciLabels(lookup)))
-	root.AddCommand(symbolicate.Command(env), upstream.Command(env))
+	root.AddCommand(symbolicate.Command(env), upstream.Command(env), fetch.DSYMCommand(env))
 	root.AddCommand(shortcut(cluster.Command(env), "status"))
 	return root
 }

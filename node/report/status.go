@@ -132,6 +132,7 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 		r.log.Error("catalogs differ", "err", text)
 		st.Reasons, st.Healthy = append(st.Reasons, text), false
 	}
+	st.Replicating = r.onlyReplicating(st, answers, lost.Deleted)
 	return st, nil
 }
 
@@ -208,7 +209,7 @@ func (r *Reporter) askMember(ctx context.Context, m catalog.Member) (memberView,
 		}
 		return v, nil
 	}
-	v.answered, v.status = true, said
+	v.answered, v.status, v.contact = true, said, 0
 	if v.state != string(gossip.Suspect) {
 		v.state = string(gossip.Alive) // the member answers, and gossip has not noticed yet that it is alive
 	}

@@ -38,8 +38,8 @@ var layers = [][]string{
 	{"agent", "internal/crash/inputs", "internal/notify", "internal/webui", "raftfsm", "replication", "symhttp"},
 	// The other parts of a node reach the cluster through node/cluster.
 	{
-		"node/cluster", "node/clusterkey", "node/datadir", "node/internal/livepeers", "node/internal/membudget", "node/liblog",
-		"node/programs", "node/suspend",
+		"node/cluster", "node/clusterkey", "node/datadir", "node/internal/clock", "node/internal/fanout", "node/internal/livepeers",
+		"node/internal/membudget", "node/liblog", "node/programs", "node/suspend",
 	},
 	{
 		"node/child", "node/internal/bucketbackup/savedcatalog", "node/internal/deletion", "node/internal/releases",

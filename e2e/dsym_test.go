@@ -1,0 +1,208 @@
+//go:build linux && slow
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A mac is the home directory of a developer who has installed the script for the DBGShellCommands setting.
+type mac struct {
+	t            *testing.T
+	home, script string
+}
+
+// A dsymResult is the entry for one UUID in the script's output.
+type dsymResult struct {
+	DBGArchitecture, DBGDSYMPath, DBGSymbolRichExecutable, DBGBuildSourcePath, DBGSourcePath, DBGError string
+
+	DBGSourcePathRemapping map[string]string
+}
+
+// newMac runs commands that end with the installation of the script.
+func newMac(t *testing.T, commands string) mac {
+	t.Helper()
+	m := mac{t: t, home: t.TempDir()}
+	r := command(t, "env", "-i", "HOME="+m.home, "sh", "-ec", `symkeep() { "$0" "$@"; }; `+commands, bin)
+	if m.script = strings.TrimSpace(r.stdout); r.code != 0 {
+		t.Fatalf("%s = exit %d: %s", commands, r.code, r.stderr)
+	}
+	return m
+}
+
+// lookUp calls the script as DownloadObjectAndSymbolFile does in lldb's SymbolLocatorDebugSymbols.cpp: it splits an unquoted command
+// line without a shell, reads both outputs as one, and needs exit status 0. Python's plistlib parses the output, as in lldb's crashlog.py.
+func (m mac) lookUp(argument string, env ...string) map[string]dsymResult {
+	m.t.Helper()
+	words := strings.Fields(fmt.Sprintf("%s --ignoreNegativeCache --copyExecutable %s", m.script, argument))
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Env = append(append(raceEnv(m.t), "HOME="+m.home), env...) // Xcode doesn't have the shell's variables
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		m.t.Fatalf("%s: %v\n%s", words, err, output)
+	}
+	return parsePlist[map[string]dsymResult](m.t, output)
+}
+
+func parsePlist[Root any](t *testing.T, plist []byte) (root Root) {
+	t.Helper()
+	const toJSON = "import json, plistlib, sys; print(json.dumps(plistlib.loads(sys.argv[1].encode())))"
+	r := command(t, need(t, "python3"), "-c", toJSON, string(plist))
+	if err := json.Unmarshal([]byte(r.stdout), &root); err != nil {
+		t.Fatalf("not a plist: %s\n%s", r.stderr, plist)
+	}
+	return root
+}
+
+// wantSources opens the returned files in lldb. Only its macOS build reads such plists, so the test passes on their values.
+func (m mac) wantSources(got dsymResult, lines map[string]string) {
+	m.t.Helper()
+	mapping := fmt.Sprintf("settings set target.source-map '%s' '%s'", got.DBGBuildSourcePath, got.DBGSourcePath)
+	for from, to := range got.DBGSourcePathRemapping {
+		mapping += fmt.Sprintf(" '%s' '%s'", from, to)
+	}
+	args := []string{"--no-lldbinit", "-b", "--arch", got.DBGArchitecture, "-o", mapping, "-o", "target symbols add '" + got.DBGDSYMPath + "'"}
+	for function := range lines {
+		args = append(args, "-o", "source list -n "+function)
+	}
+	r := command(m.t, need(m.t, "lldb-19", "lldb"), append(args, "--", got.DBGSymbolRichExecutable)...)
+	for function, line := range lines {
+		if !strings.Contains(r.stdout, line) {
+			m.t.Errorf("lldb doesn't show %s of %s with %+v:\n%s%s", function, got.DBGArchitecture, got, r.stdout, r.stderr)
+		}
+	}
+}
+
+// buildUniversal builds a stripped program for two architectures and its dSYM in dir/out, and returns their UUIDs. One source file has
+// an absolute path in the debug info, and the other a relative one.
+func buildUniversal(t *testing.T, dir, name string) (uuids map[string]string) {
+	t.Helper()
+	clang, err := filepath.EvalSymlinks(need(t, "clang-19", "clang"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const build = `
+		PATH=$1:$PATH; mkdir -p "$2/out" "$2/build"; cd "$2"
+		echo 'int total(int n); int main(int n, char **v) { return total(n) + 4711; }' >'shop & <co>.c'
+		echo 'int total(int n) { return n * 815; }' >total.c
+		for arch in arm64 x86_64; do
+			(cd build; clang -target $arch-apple-macos13 -g -c '../shop & <co>.c' -o ../shop-$arch.o)
+			clang -target $arch-apple-macos13 -g -fdebug-compilation-dir=. -c total.c -o total-$arch.o
+			ld64.lld -arch $arch -platform_version macos 13.0 15.0 -undefined dynamic_lookup -o $arch shop-$arch.o total-$arch.o
+			dsymutil --flat $arch
+			llvm-strip $arch
+		done
+		mkdir -p "out/$3.dSYM/Contents/Resources/DWARF"
+		llvm-lipo -create arm64 x86_64 -output "out/$3"
+		llvm-lipo -create arm64.dwarf x86_64.dwarf -output "out/$3.dSYM/Contents/Resources/DWARF/$3"
+		llvm-dwarfdump --uuid "out/$3"`
+	r := command(t, "sh", "-ec", build, "sh", filepath.Dir(clang), dir, name)
+	uuids = map[string]string{}
+	for _, m := range regexp.MustCompile(`UUID: (\S+) \((\w+)\)`).FindAllStringSubmatch(r.stdout, -1) {
+		uuids[m[2]] = m[1]
+	}
+	if r.code != 0 || len(uuids) != 2 {
+		t.Fatalf("build = exit %d:\n%s%s", r.code, r.stdout, r.stderr)
+	}
+	return uuids
+}
+
+func TestDSYMForUUID(t *testing.T) {
+	t.Parallel()
+	const name, systemUUID = `Shop & <Co> "é" $(id) ##[x]`, "0A1B2C3D-0000-3000-8000-00000000C0DE"
+	dir := filepath.Join(t.TempDir(), "ci & <job> $HOME")
+	uuids := buildUniversal(t, dir, name)
+	n := newCluster(t, 1, nil).nodes[0]
+	r := command(t, "env", "-C", dir, bin, "push", "--server", n.url(), "--product", "shop", "--version", "1", "--sources", "--source-root", ".="+dir, "out")
+	if r.code != 0 {
+		t.Fatalf("push = exit %d:\n%s%s", r.code, r.stdout, r.stderr)
+	}
+	binary := filepath.Join(t.TempDir(), "My Shop")
+	if err := os.Rename(filepath.Join(dir, "out", name), binary); err != nil {
+		t.Fatal(err)
+	}
+	os.RemoveAll(dir)
+
+	reader := strings.TrimSpace(symkeep(t, "token", "create", "--data-dir", n.dir, "--role", "reader", "developer").stdout)
+	debugger := strings.TrimSpace(symkeep(t, "token", "create", "--data-dir", n.dir, "--debugger", "desks").stdout)
+	mustRun(t, 0, "", "cluster", "access", "--debuggers", "token", "--data-dir", n.dir)
+	m := newMac(t, "SYMKEEP_TOKEN="+reader+" symkeep login "+n.url()+" >/dev/null; symkeep dsym-for-uuid --install")
+
+	lines := map[string]string{"main": "total(n) + 4711", "total": "n * 815"}
+	for arch, uuid := range uuids {
+		got := m.lookUp(uuid)[uuid]
+		if got.DBGArchitecture != arch || !strings.HasSuffix(got.DBGDSYMPath, "/"+name+".dSYM/Contents/Resources/DWARF/"+name) || got.DBGError != "" {
+			t.Fatalf("result for %s = %+v", arch, got)
+		}
+		m.wantSources(got, lines)
+		inBundle, _ := os.ReadFile(filepath.Join(got.DBGDSYMPath, "../..", uuid+".plist"))
+		if stored := parsePlist[dsymResult](t, inBundle); !reflect.DeepEqual(stored, got) {
+			t.Errorf("the plist in the bundle = %+v, want %+v", stored, got)
+		}
+	}
+	if got := m.lookUp(binary); len(got) != 2 || got[uuids["arm64"]].DBGDSYMPath == "" || got[uuids["x86_64"]].DBGDSYMPath == "" {
+		t.Errorf("result for the binary = %+v, want both architectures", got)
+	}
+	wantError := func(m mac, argument, text string, env ...string) {
+		t.Helper()
+		if got := m.lookUp(argument, env...)[argument]; !strings.Contains(got.DBGError, text) || got.DBGDSYMPath != "" {
+			t.Errorf("result for %s = %+v, want the error %q", argument, got, text)
+		}
+	}
+	wantError(m, systemUUID, "no dSYM")
+	wantError(m, systemUUID+"-0000BEEF", "not a Mach-O UUID") // an ELF build ID
+	wantError(m, "/no/such <file>", "neither a UUID nor")
+	wantError(m, m.script, "not a valid Mach-O file")
+
+	uuid := uuids["arm64"]
+	withToken := newMac(t, "symkeep dsym-for-uuid --install --server "+n.url()+"/t/"+debugger)
+	wantError(withToken, uuid, "token", "SYMKEEP_SERVER="+n.url())
+	if got := withToken.lookUp(uuid)[uuid]; got.DBGSourcePath == "" {
+		t.Errorf("result with a debugger token = %+v, want sources", got)
+	}
+
+	testMissingDSYM(t, n, m)
+	n.kill()
+	wantError(m, systemUUID, "connection refused")
+	m.wantSources(m.lookUp(uuid)[uuid], lines)
+}
+
+// testMissingDSYM expects that the Missing page lists the dSYM of a pushed binary, and none of the libraries that m has looked up before.
+func testMissingDSYM(t *testing.T, n *node, m mac) {
+	dir := t.TempDir()
+	uuid := buildUniversal(t, dir, "Plugin")["arm64"]
+	if code, result := push(t, n.url(), "plugin", filepath.Join(dir, "out", "Plugin")); code != 0 {
+		t.Fatalf("push = exit %d: %+v", code, result)
+	}
+	if got := m.lookUp(uuid)[uuid]; !strings.Contains(got.DBGError, "but not its dSYM") || got.DBGSymbolRichExecutable == "" {
+		t.Errorf("result without a dSYM = %+v, want an error and the executable", got)
+	}
+	listed := symkeep(t, "missing", "--json", "--server", n.url())
+	if strings.Count(listed.stdout, "\n") != 1 || !strings.Contains(listed.stdout, "Plugin") {
+		t.Errorf("missing symbols:\n%s%s\nwant only Plugin", listed.stdout, listed.stderr)
+	}
+}
+
+func TestDSYMInstallRefuses(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	install := func(code int, says string, args ...string) {
+		t.Helper()
+		r := command(t, "env", append([]string{"-i", "HOME=" + dir, bin, "dsym-for-uuid", "--install"}, args...)...)
+		if r.code != code || r.stdout != "" || !strings.Contains(r.stderr, says) {
+			t.Errorf("--install %q = exit %d, %q, %q, want exit %d, no path, and %q", args, r.code, r.stdout, r.stderr, code, says)
+		}
+	}
+	install(2, "symkeep login")
+	install(2, "doesn't quote spaces", "--server", "symbols:8480", filepath.Join(dir, "my tools"))
+	writeProgram(t, filepath.Join(dir, "dsymForUUID"), []byte("#!/bin/sh\n"))
+	install(1, "not written by symkeep", "--server", "symbols:8480", dir)
+}

@@ -89,21 +89,21 @@ func newCrowdStage(t *testing.T) *crowdStage {
 		{path: strings.TrimSuffix(path, "m") + "_", header: "Accept-Encoding", value: "identity"},
 	}
 	for i := 2; i < len(s.forms); i++ {
-		resp := s.request(s.holders[0], s.forms[i])
-		s.forms[i].body, _ = io.ReadAll(resp.Body)
-		resp.Body.Close()
+		body := s.request(s.holders[0], s.forms[i])
+		s.forms[i].body, _ = io.ReadAll(body)
+		body.Close()
 	}
 	return s
 }
 
-func (s *crowdStage) request(n *testNode, f crowdForm) *http.Response {
+func (s *crowdStage) request(n *testNode, f crowdForm) io.ReadCloser {
 	req, _ := http.NewRequest("GET", n.c.Base()+f.path, nil)
 	req.Header.Set(f.header, f.value)
 	resp, err := n.web.Do(req)
 	if err != nil || resp.StatusCode >= 300 {
 		s.t.Fatalf("GET %s: %v, %v", f.path, resp, err)
 	}
-	return resp
+	return resp.Body
 }
 
 // A crowdResult says how the downloads of a crowd went.
@@ -120,17 +120,17 @@ func (s *crowdStage) run(fault func()) (result crowdResult) {
 	s.gateway.cache.Shrink(1 << 40)
 	s.received.Store(0)
 	forms := slices.Concat(s.forms, s.forms)
-	var responses []*http.Response
+	var bodies []io.ReadCloser
 	for _, f := range forms {
-		responses = append(responses, s.request(s.gateway, f))
+		bodies = append(bodies, s.request(s.gateway, f))
 	}
 	fault()
 	var mu sync.Mutex
 	var clients sync.WaitGroup
-	for i, resp := range responses {
+	for i, body := range bodies {
 		clients.Go(func() {
-			defer resp.Body.Close()
-			pause, err := compareBody(resp.Body, forms[i].body)
+			defer body.Close()
+			pause, err := compareBody(body, forms[i].body)
 			mu.Lock()
 			defer mu.Unlock()
 			result.longestPause = max(result.longestPause, pause)

@@ -199,7 +199,7 @@ func TestCrowdThroughNodeWithoutReplica(t *testing.T) {
 			heal := func() {}
 			got := s.run(func() { heal = testNet.Partition([]*memnet.Host{s.gateway.host}, []*memnet.Host{hung.host}) })
 			heal()
-			want("hung peer", got, 0, 1.05)
+			want("hung peer", got, 0, 1.5) // interrupted transfers are repeated
 			longestPause = max(longestPause, got.longestPause)
 			time.Sleep(time.Minute)
 		}
@@ -207,19 +207,25 @@ func TestCrowdThroughNodeWithoutReplica(t *testing.T) {
 			t.Errorf("a hung peer stalled the downloads for %v, want a short pause", longestPause)
 		}
 
-		for _, tt := range []struct{ first, second, resets int }{{75, 95, 0}, {95, 95, everybody}} {
+		for _, tt := range []struct {
+			first, second, resets int
+			copies                float64
+		}{
+			{75, 95, 0, 2},
+			{95, 95, everybody, 3}, // each client may request the bad block once more
+		} {
 			flip := func() {
 				s.corrupt(s.holders[0], tt.first)
 				s.corrupt(s.holders[1], tt.second)
 			}
 			flip()
-			want(fmt.Sprintf("replicas corrupt at %d%% and %d%%", tt.first, tt.second), s.run(func() {}), tt.resets, 2)
+			want(fmt.Sprintf("replicas corrupt at %d%% and %d%%", tt.first, tt.second), s.run(func() {}), tt.resets, tt.copies)
 			flip()
 		}
 
 		for _, dying := range s.holders {
 			dying.stay()
-			want("dying peer", s.run(dying.halt), 0, 1.05)
+			want("dying peer", s.run(dying.halt), 0, 1.5)
 			dying.start()
 			awaitHealthy(t, s.gateway, s.holders[0], s.holders[1])
 			time.Sleep(time.Minute)

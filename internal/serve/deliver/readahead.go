@@ -23,6 +23,9 @@ const readAheadTime = time.Second
 // readAhead starts the loads of the blocks after the current one, as far as there is memory for them.
 func (r *reader) readAhead() {
 	rep := r.replica
+	if rep.hasFailed() { // each reader would request the bad block again and again
+		return
+	}
 	depth, transfers := cab.Window(), remoteReadAhead
 	switch {
 	case rep.sequential():

@@ -29,7 +29,7 @@ type replica struct {
 
 	mu        sync.Mutex
 	copies    []Blob // the current one comes last
-	exhausted bool   // there is no other copy
+	exhausted bool   // a read has failed, and there is no other copy
 	closed    bool
 }
 
@@ -61,7 +61,8 @@ func (rep *replica) openAnother(why error) io.ReaderAt {
 	s := rep.src
 	rep.mu.Lock()
 	current := rep.copies[len(rep.copies)-1]
-	hopeless := rep.exhausted || len(rep.copies) > maxOthers
+	rep.exhausted = rep.exhausted || len(rep.copies) > maxOthers
+	hopeless := rep.exhausted
 	rep.mu.Unlock()
 	if hopeless || s.stopped() != nil {
 		return nil
@@ -100,6 +101,13 @@ func (rep *replica) openIdentical() Blob {
 		return nil
 	}
 	return b
+}
+
+// hasFailed reports whether some block could not be read from any copy.
+func (rep *replica) hasFailed() bool {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	return rep.exhausted
 }
 
 // usesFirstCopy reports whether all reads so far came from the copy that was opened first.

@@ -89,21 +89,21 @@ func newCrowdStage(t *testing.T) *crowdStage {
 		{path: strings.TrimSuffix(path, "m") + "_", header: "Accept-Encoding", value: "identity"},
 	}
 	for i := 2; i < len(s.forms); i++ {
-		resp := s.request(s.holders[0], s.forms[i])
-		s.forms[i].body, _ = io.ReadAll(resp.Body)
-		resp.Body.Close()
+		body := s.request(s.holders[0], s.forms[i])
+		s.forms[i].body, _ = io.ReadAll(body)
+		body.Close()
 	}
 	return s
 }
 
-func (s *crowdStage) request(n *testNode, f crowdForm) *http.Response {
+func (s *crowdStage) request(n *testNode, f crowdForm) io.ReadCloser {
 	req, _ := http.NewRequest("GET", n.c.Base()+f.path, nil)
 	req.Header.Set(f.header, f.value)
 	resp, err := n.web.Do(req)
 	if err != nil || resp.StatusCode >= 300 {
 		s.t.Fatalf("GET %s: %v, %v", f.path, resp, err)
 	}
-	return resp
+	return resp.Body
 }
 
 // A crowdResult says how the downloads of a crowd went.
@@ -120,17 +120,17 @@ func (s *crowdStage) run(fault func()) (result crowdResult) {
 	s.gateway.cache.Shrink(1 << 40)
 	s.received.Store(0)
 	forms := slices.Concat(s.forms, s.forms)
-	var responses []*http.Response
+	var bodies []io.ReadCloser
 	for _, f := range forms {
-		responses = append(responses, s.request(s.gateway, f))
+		bodies = append(bodies, s.request(s.gateway, f))
 	}
 	fault()
 	var mu sync.Mutex
 	var clients sync.WaitGroup
-	for i, resp := range responses {
+	for i, body := range bodies {
 		clients.Go(func() {
-			defer resp.Body.Close()
-			pause, err := compareBody(resp.Body, forms[i].body)
+			defer body.Close()
+			pause, err := compareBody(body, forms[i].body)
 			mu.Lock()
 			defer mu.Unlock()
 			result.longestPause = max(result.longestPause, pause)
@@ -199,7 +199,7 @@ func TestCrowdThroughNodeWithoutReplica(t *testing.T) {
 			heal := func() {}
 			got := s.run(func() { heal = testNet.Partition([]*memnet.Host{s.gateway.host}, []*memnet.Host{hung.host}) })
 			heal()
-			want("hung peer", got, 0, 1.05)
+			want("hung peer", got, 0, 1.5) // interrupted transfers are repeated
 			longestPause = max(longestPause, got.longestPause)
 			time.Sleep(time.Minute)
 		}
@@ -207,19 +207,25 @@ func TestCrowdThroughNodeWithoutReplica(t *testing.T) {
 			t.Errorf("a hung peer stalled the downloads for %v, want a short pause", longestPause)
 		}
 
-		for _, tt := range []struct{ first, second, resets int }{{75, 95, 0}, {95, 95, everybody}} {
+		for _, tt := range []struct {
+			first, second, resets int
+			copies                float64
+		}{
+			{75, 95, 0, 2},
+			{95, 95, everybody, 3}, // each client may request the bad block once more
+		} {
 			flip := func() {
 				s.corrupt(s.holders[0], tt.first)
 				s.corrupt(s.holders[1], tt.second)
 			}
 			flip()
-			want(fmt.Sprintf("replicas corrupt at %d%% and %d%%", tt.first, tt.second), s.run(func() {}), tt.resets, 2)
+			want(fmt.Sprintf("replicas corrupt at %d%% and %d%%", tt.first, tt.second), s.run(func() {}), tt.resets, tt.copies)
 			flip()
 		}
 
 		for _, dying := range s.holders {
 			dying.stay()
-			want("dying peer", s.run(dying.halt), 0, 1.05)
+			want("dying peer", s.run(dying.halt), 0, 1.5)
 			dying.start()
 			awaitHealthy(t, s.gateway, s.holders[0], s.holders[1])
 			time.Sleep(time.Minute)

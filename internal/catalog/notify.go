@@ -100,12 +100,13 @@ func (r NotifyRule) Mails() bool {
 	return !slices.ContainsFunc(r.To, func(to string) bool { return !isPerson(to) })
 }
 
-// isPerson reports whether a target stands for an email address. Other kinds of targets are words, or begin with "KIND:".
+// isPerson reports whether a target stands for an email address. Other kinds of targets are words, or contain a URI.
 func isPerson(target string) bool {
 	kind, _, hasColon := strings.Cut(target, ":")
-	isGroup := strings.HasSuffix(target, ";") // RFC 5322, 3.4
-	hasKind := hasColon && !isGroup && !strings.ContainsAny(kind, `"<(@ `)
-	return target == TargetAuthor || target == TargetPusher || strings.Contains(target, "@") && !hasKind
+	isGroup := strings.HasSuffix(target, ";") && !strings.Contains(target, "://") // RFC 5322, 3.4
+	hasURI := hasColon && !isGroup && !strings.ContainsAny(kind, `"<(@`)
+	isAddress := strings.Contains(target, "@") && !hasURI && !strings.HasPrefix(target, TargetWebhook)
+	return isAddress || target == TargetAuthor || target == TargetPusher
 }
 
 // Webhook returns the URL of the rule's webhook, and an empty text if it has none.

@@ -79,6 +79,7 @@ func TestUnknownTargetIsNotEmail(t *testing.T) {
 	for target, want := range map[string]bool{
 		"a@example.org": true, catalog.TargetAuthor: true, `"Team: QA" <qa@example.org>`: true, "team:a@example.org;": true,
 		catalog.TargetGitHub: false, catalog.TargetWebhook + "https://example.org/a@b": false, "matrix:@ci:example.org": false, "pager": false,
+		"chat https://example.org/@ci": false,
 	} {
 		if got := (catalog.NotifyRule{To: []string{target}}).Mails(); got != want {
 			t.Errorf("Mails() for %q = %t, want %t", target, got, want)

@@ -104,7 +104,7 @@ warning  X-PRIV
 	}
 	for _, want := range []string{
 		`#b42318">error X-TRUNC</b><br>bin/frob.pdb: found 5 bytes, expected 9: build again</p>`, `#9a6700">warning X-PRIV</b>`,
-		">3 errors, 1 warning, 0 infos<", "<code>symkeep package show",
+		">3 errors, 1 warning, 0 informational findings<", "<code>symkeep package show",
 	} {
 		if !strings.Contains(m.HTML, want) {
 			t.Errorf("HTML lacks %q:\n%s", want, m.HTML)
@@ -146,7 +146,7 @@ func TestMailOrder(t *testing.T) {
 	for _, part := range []string{m.Text, m.HTML} {
 		rest := part
 		var found bool
-		for _, want := range []string{"/ui/packages/", "release/1", "4b825dc6", "https://ci.example.org/7", "X-TRUNC", "X-PRIV", "2 informational findings"} {
+		for _, want := range []string{"/ui/packages/", "release/1", "4b825dc6", "https://ci.example.org/7", "X-TRUNC", "X-PRIV"} {
 			if _, rest, found = strings.Cut(rest, want); !found {
 				t.Fatalf("%q is missing or too early:\n%s", want, part)
 			}

@@ -19,6 +19,7 @@ func TestHistoryCharts(t *testing.T) {
 	if points[1].Previous != nil || points[2].Previous == nil {
 		t.Errorf("points = %+v, want only adjacent days to be connected", points)
 	}
+	h.Nodes[0].Disk[2].Day = time.Now().UTC().Format(time.DateOnly) // the pages show the last days
 	f := wellAPI()
 	f.answers["GET /api/v1/history"] = h
 	wantPage(t, f.visit("GET", Root), 200, "Downloads and misses", "n2 (older version)", "Disk usage", "n2 (older version)", "Latest packages")

@@ -57,10 +57,10 @@ type evaluator struct {
 	entries   []*entry
 }
 
-func (e *evaluator) add(p catalog.Package, protection *deletion.Decision) {
+func (e *evaluator) add(p catalog.Package, commit string, protection *deletion.Decision) {
 	firstMatch := slices.IndexFunc(e.settings.Retention, func(r catalog.RetentionRule) bool { return r.Matches(p) })
 	e.entries = append(e.entries, &entry{
-		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, p.Labels[catalog.LabelCommit]},
+		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, commit},
 		id:    p.ID, built: p.Built(), undated: p.Imported() && p.TransactionTime().IsZero(),
 		transaction: p.Labels[catalog.LabelTransaction], files: p.Files, protection: protection, verdict: p.Terminal, used: p.Used,
 		uploaded: p.Labels[catalog.LabelClient] != "", imported: p.Imported(),

@@ -207,6 +207,10 @@ func (h *history) pushProduct(product, version string, labels []string, parts ..
 	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: product, Version: version, Labels: map[string]string{}, LeaseMillis: 1000}
 	for _, l := range labels {
 		k, v, _ := strings.Cut(l, "=")
+		if k == "checkout" { // the commit that the CLI has read from Git
+			open.Origin = &catalog.Origin{Commit: v}
+			continue
+		}
 		open.Labels[k] = v
 	}
 	var files []file

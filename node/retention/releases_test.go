@@ -218,3 +218,28 @@ func TestPullRequestReplacesNoFile(t *testing.T) {
 		})
 	}
 }
+
+// TestLastCountsInferredCommits pushes one version from four checkouts. Their commits tell builds apart only if the version is pinned.
+func TestLastCountsInferredCommits(t *testing.T) {
+	for tag, wantKept := range map[string]bool{"v1.0": false, "untagged": true} {
+		t.Run(tag, func(t *testing.T) {
+			memnet.Simulate(t, func(t *testing.T) {
+				h := newHistoryAt(t, raftfsm.MaxFeature)
+				build := func(commit string, labels ...string) catalog.PackageID {
+					m := elfModule(t, "shop"+commit)
+					whole := m.files["whole"]
+					whole.name = "shop"
+					m.files["whole"] = whole
+					return h.push("1.0", append(labels, "checkout="+commit), part{m, "whole"})
+				}
+				release := build("aaaaaaa", "tag="+tag)
+				older, newest := build("bbbbbbb", "branch=main"), build("ccccccc", "branch=main")
+				h.setRules("last=1")
+				h.applyRules()
+				if !h.isGood(release) || !h.isGood(newest) || h.isGood(older) != wantKept {
+					t.Errorf("kept: release %t, older build %t, newest build %t, want true, %t, true", h.isGood(release), h.isGood(older), h.isGood(newest), wantKept)
+				}
+			})
+		})
+	}
+}

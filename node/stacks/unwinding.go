@@ -63,15 +63,14 @@ func doubtsApplication(out *api.Stacks) bool {
 			}
 			continue
 		}
-		reachesMain := false
-		for n, f := range s.Frames {
+		end := slices.IndexFunc(s.Frames, func(f api.Frame) bool { return f.Function == "main" }) + 1
+		if end == 0 && s.Truncated {
+			return true
+		}
+		for n, f := range s.Frames[:cmp.Or(end, len(s.Frames))] {
 			if f.Guess != "" && slices.Contains(foldable[n], false) {
 				return true
 			}
-			reachesMain = reachesMain || f.Function == "main"
-		}
-		if s.Truncated && !reachesMain {
-			return true
 		}
 	}
 	return false

@@ -83,7 +83,7 @@ func crashInLibraryWithoutID(u *adviceUser) {
 	runTool(u.T, "gcc", "-g", "-Wl,--build-id", "-o", app, app+".c", library)
 	u.push(0, "--product licensed --version 1 app liblic.so")
 	inLibrary := dumpCore(u.T, app, "library")
-	u.follow(u.run(1, "symbolicate "+inLibrary), "release accept", "PRODUCT", "licensed", "FILE", "liblic.so")
+	u.follow(u.run(1, "symbolicate "+inLibrary), "release accept")
 	u.run(0, "symbolicate "+inLibrary)
 	wantNoAlert := func(core string) {
 		if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "Which build crashed?") {
@@ -130,7 +130,7 @@ func crashInVendorLibrary(u *adviceUser) {
 	}
 	u.requestDebugFiles(core)
 
-	u.follow(page, "release accept", "FILE", "libpay.so")
+	u.follow(page, "release accept")
 	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "release accept") {
 		u.Errorf("with a waiver, the banner is red (%t) or the advice remains:\n%s", isRed, page)
 	}
@@ -342,7 +342,7 @@ func fixFailedPush(u *adviceUser, box *mailbox) {
 	u.run(0, "release check shop 1")
 
 	u.build("out/vendor/libtax.so", "-shared", "-s")
-	u.follow(emailAbout(u.push(3, push), catalog.OutcomeFailed), "release accept", "PRODUCT", "shop", "FILE", "vendor/libtax.so")
+	u.follow(emailAbout(u.push(3, push), catalog.OutcomeFailed), "release accept")
 	emailAbout(u.push(0, push), catalog.OutcomeFixed)
 	u.run(0, "release check shop 1")
 }

@@ -227,7 +227,7 @@ func acceptVendorLibrary(u *adviceUser) {
 	log := u.run(3, "push "+push)
 
 	var accepted api.Acceptances
-	u.decode(u.suggestion(log, "release accept", "PRODUCT", "shop", "FILE", "vendor/libpay.so"), &accepted)
+	u.decode(u.suggestion(log, "release accept"), &accepted)
 	if len(accepted.Matches) != 1 || accepted.Matches[0].Gaps != 1 {
 		u.Errorf("matches = %+v, want the gap in the failed push", accepted.Matches)
 	}
@@ -254,7 +254,7 @@ func acceptBinaryWithoutID(u *adviceUser) {
 	u.build("out/app")
 	u.build("out/helper", "-s", "-Wl,--build-id=none")
 	const push = "push --product noid --version 1 --require lines out"
-	u.follow(u.run(3, push), "release accept", "PRODUCT", "noid", "FILE", "helper")
+	u.follow(u.run(3, push), "release accept")
 	u.run(0, push)
 	u.run(0, "release check noid 1")
 }
@@ -264,7 +264,7 @@ func acceptLoneBinaryWithoutID(u *adviceUser) {
 	u.build("out/liblic.so", "-shared", "-s", "-Wl,--build-id=none")
 	u.push(0, "--product lone --version 1 out/app")
 	const args = "--product lone --version 1 out/liblic.so"
-	u.follow(u.run(3, "push "+args), "release accept", "PRODUCT", "lone", "FILE", "liblic.so")
+	u.follow(u.run(3, "push "+args), "release accept")
 	u.push(3, "--deny ELF-NOID "+args)
 	for _, flags := range []string{"", "--fail-fast ", "--fail-fast --require lines "} {
 		u.push(0, flags+args)
@@ -284,7 +284,7 @@ func acceptGap(u *adviceUser) {
 	u.build("out/app")
 	u.build("out/zlib.so", "-shared", "-s")
 	u.push(0, "--product gap --version 1 out")
-	u.follow(u.run(3, "release check gap 1"), "release accept", "PATTERN", "zlib.so")
+	u.follow(u.run(3, "release check gap 1"), "release accept")
 	u.run(0, "release check gap 1")
 }
 

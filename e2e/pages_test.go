@@ -46,7 +46,7 @@ func TestPages(t *testing.T) {
 		{"missing", "/ui/missing", "app.pdb"},
 		{"retention", "/ui/retention?rules=last%3D1", "last=1"},
 		{"usage", "/ui/usage", "Storage"},
-		{"connect", "/ui/connect", "WinDbg"},
+		{"connect", "/ui/connect", "DEBUGINFOD_URLS"}, // the page opens on the browser's operating system
 		{"upload", "/ui/upload", "Upload"},
 		{"cluster", "/ui/cluster", "Nodes"},
 		{"login", "/ui/login", "Token"},

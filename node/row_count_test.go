@@ -32,6 +32,7 @@ var fullScans = map[string]string{
 	"POST /api/v1/cluster/layout/plan":       perBlob,
 	"GET /ui/cluster":                        perBlob,
 	"POST /api/v1/cluster/mail":              "after a change of settings, the node checks its blobs and caches in the background",
+	"GET /api/v1/releases/failures":          "an old pinned release may be incomplete, so it checks each one; only tiny ones, like these, are not cached",
 	"GET /ui/retention":                      perPackage,
 	"POST /api/v1/cluster/retention/preview": perPackage,
 	"GET /ui/find?q=nothing":                 searchesPackages,

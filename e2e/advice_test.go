@@ -239,7 +239,7 @@ func acceptVendorLibrary(u *adviceUser) {
 	u.wantServed(vendor, "executable")
 	u.run(0, "release check shop 1.0 out")
 
-	u.run(0, "release withdraw shop vendor/libpay.so")
+	u.run(0, "release withdraw shop libpay.so")
 	u.run(3, "release check shop 1.0")
 	u.run(0, "release accept shop --all 1.0")
 	u.push(0, "--fail-fast --product shop --version 1.1 --require lines out")

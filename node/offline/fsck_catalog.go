@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"symkeep/internal/api"
 	"symkeep/internal/sys/durable"
@@ -31,7 +31,7 @@ func (c *fsck) catalog(ctx context.Context) (err error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && c.report.ClusterID == "":
 		return nil // the node was never in a cluster
-	case errors.Is(err, bolt.ErrTimeout), errors.Is(err, raftfsm.ErrVersion), ctx.Err() != nil:
+	case errors.Is(err, bolterrors.ErrTimeout), errors.Is(err, raftfsm.ErrVersion), ctx.Err() != nil:
 		return errors.Join(err, ctx.Err())
 	case errors.Is(err, raftfsm.ErrMiscounted):
 		c.miscounted = true

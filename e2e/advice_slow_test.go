@@ -173,10 +173,15 @@ func TestAdviceOnOperation(t *testing.T) {
 		{"tag", pinTaggedBuild},
 		{"retention", pinBeforeRetention},
 		{"purge", purgePinnedPackage},
-		{"replicas", lowerReplicas},
 		{"repair", resumeRepair},
 		{"backup", saveBackup},
 	})
+}
+
+// TestAdviceOnReplicas needs two nodes, because a single server gets no warning about its layout.
+func TestAdviceOnReplicas(t *testing.T) {
+	t.Parallel()
+	runAdviceCases(t, newCluster(t, 2, nil).nodes[0], []adviceCase{{"replicas", lowerReplicas}})
 }
 
 func pushFirstBuild(u *adviceUser) {
@@ -195,7 +200,7 @@ func logInToServer(u *adviceUser) {
 func pinTaggedBuild(u *adviceUser) {
 	u.build("app")
 	const push = "push --product tagged --version 1 --tag release-1 app"
-	u.follow(u.run(0, push), "package pin", "PRODUCT", "tagged", "VERSION", "1")
+	u.follow(u.run(0, push), "package pin")
 	var release api.Release
 	if u.decode("release check tagged 1", &release); len(release.Pinned) != 1 {
 		u.Errorf("pinned packages = %v, want one", release.Pinned)

@@ -39,7 +39,7 @@ func DescribeLogin(ctx context.Context, l Login) {
 	*login = l
 }
 
-// Who names the sender of the request in a few words.
+// Who returns a short description of the person or job that sent the request.
 func (e Entry) Who() string {
 	switch {
 	case e.Login == nil || e.Login.Name == "":

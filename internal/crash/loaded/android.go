@@ -15,7 +15,7 @@ var (
 	javaArchive = lazyre.New(`\.(?:apk|jar|zip)$`)
 )
 
-// IsJavaFile reports whether a path is that of bytecode, or of code that Android has compiled from it.
+// IsJavaFile reports whether a file contains Java bytecode, or native code that Android compiled from it.
 func IsJavaFile(path string) bool { return javaFile().MatchString(path) }
 
 // IsCodeInMemory reports whether a path in a stack trace is only the name of a memory mapping.

@@ -33,7 +33,7 @@ func withoutJavaCallers(crash *api.Crash, calls []call) []call {
 	return calls[:i]
 }
 
-// isThrownInEventLoop reports whether a stack is that of an Objective-C exception, and has no application code except for the function
+// isThrownInEventLoop reports whether a stack belongs to an Objective-C exception, and its only application frame is the function
 // that started the event loop. That function says nothing about the exception.
 func isThrownInEventLoop(stack api.Stack, calls []call) bool {
 	i := slices.IndexFunc(calls, call.isOwn)

@@ -71,7 +71,7 @@ func Command(env ops.Env) *cobra.Command {
 		dependenciesCommand(env))
 }
 
-// checkedOutCommit returns the commit of the CI job, or else that of the Git checkout. It is empty if neither is known.
+// checkedOutCommit returns the CI job's commit, falling back to Git's HEAD. It returns "" if neither is known.
 func checkedOutCommit(ctx context.Context) string {
 	if commit := ci.Detect(os.Getenv).Commit; commit != "" {
 		return commit

@@ -132,17 +132,8 @@ func (s *Store) bootstrap(voter raft.Server) error {
 // deletes the log after the snapshot is synced. Every node that joins gets this snapshot.
 func (s *Store) Reset(fsm *raftfsm.FSM, index, term uint64, voter raft.Server) error {
 	alone := raft.Configuration{Servers: []raft.Server{voter}}
-	_, transport := raft.NewInmemTransport("") // Create only uses it to encode addresses in the old format
-	snap, err := fsm.Snapshot()
-	if err != nil {
-		return err
-	}
-	defer snap.Release()
-	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, index, term, alone, index, transport)
-	if err != nil {
-		return err
-	}
-	if err := snap.Persist(sink); err != nil {
+	meta := raft.SnapshotMeta{Index: index, Term: term, Configuration: alone, ConfigurationIndex: index}
+	if err := s.writeSnapshot(fsm, meta); err != nil {
 		return err
 	}
 	current, err := s.Term()

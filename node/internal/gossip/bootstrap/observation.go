@@ -30,7 +30,7 @@ func (o observation) emptyNodes(previous []gossip.Meta) ([]gossip.Meta, error) {
 	}
 	// A hostname can stop resolving to a node that is down, and then all of its remaining addresses respond.
 	if nominee := firstFounder(previous); isFounder(nominee) && !contains(listed, nominee.NodeID) && len(listed) < len(previous) {
-		return nil, fmt.Errorf("node %s is no longer at the join addresses, but may have created the cluster: start it again, or restart the waiting nodes if it is gone for good",
+		return nil, fmt.Errorf("node %s is no longer at the join addresses, but may have created the cluster: start it again, or restart the waiting nodes if it is permanently lost",
 			nominee.Name)
 	}
 	return listed, nil
@@ -43,7 +43,7 @@ func (o observation) checkNoCluster() error {
 		case isLive(p):
 			return fmt.Errorf("node %s belongs to cluster %s, waiting to join it", p.Name, p.ClusterID)
 		default:
-			return fmt.Errorf("node %s belongs to cluster %s, but is down: start it again, or restart the waiting nodes if that cluster is gone for good", p.Name, p.ClusterID)
+			return fmt.Errorf("node %s belongs to cluster %s, but is down: start it again, or restart the waiting nodes if that cluster is permanently lost", p.Name, p.ClusterID)
 		}
 	}
 	for _, survey := range []map[string][]gossip.Response{o.responses, o.others} {
@@ -66,7 +66,7 @@ func (o observation) checkSettings() error {
 	}
 	for _, p := range o.peers {
 		if !isLive(p) && isOlderFounder(p.Meta) { // it is silent while it restores, and needs no nomination
-			return fmt.Errorf("node %s runs an older version and is down, but may have created the cluster: start it again, or restart the waiting nodes if it is gone for good", p.Name)
+			return fmt.Errorf("node %s runs an older version and is down, but may have created the cluster: start it again, or restart the waiting nodes if it is permanently lost", p.Name)
 		}
 	}
 	for _, other := range o.founders() {

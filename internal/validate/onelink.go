@@ -34,7 +34,7 @@ func oneLinkPE(a, b *input) bool {
 		return false
 	}
 	p, q := codeOf(x), codeOf(y)
-	if len(p) != len(q) {
+	if len(p) != len(q) || needOtherPDBs(x, y) {
 		return false
 	}
 	var masked []span
@@ -57,6 +57,13 @@ func oneLinkPE(a, b *input) bool {
 	}
 	dx, dy := x.Section(".debug_line"), y.Section(".debug_line") // of the debug half, which has no code
 	return dx != nil && dy != nil && equalBut(x.Content(dx), y.Content(dy), 0)
+}
+
+// needOtherPDBs reports whether both images refer to a PDB, but not to the same one. Two links within one second can differ only in data.
+func needOtherPDBs(x, y *pe.File) bool {
+	p, _ := new(Identity).addRecords(x)
+	q, _ := new(Identity).addRecords(y)
+	return p != "" && q != "" && p != q
 }
 
 // signedAlike reports whether both images have a signature, or none has.

@@ -161,6 +161,8 @@ func TestTwins(t *testing.T) {
 	patched := signed.Bytes()
 	patched[symfiletest.PETextOff] = 0x90
 	versioned := edited(goodPE.Bytes(), len(goodPE.Bytes())-1, 1) // in .rdata
+	relinked := goodPE
+	relinked.Records = []symfiletest.CodeView{{GUID: guid, Age: 2, Path: "app.pdb"}}
 	unnamed := strongNamed(nil)
 	named := strongNamed([]byte("name"))
 	indexed := goodPDB
@@ -178,6 +180,7 @@ func TestTwins(t *testing.T) {
 		{"signed first", "app.exe", signed.Bytes(), goodPE.Bytes(), "GEN-DUP", "one of them is signed"},
 		{"signed twice", "app.exe", signed.Bytes(), resigned.Bytes(), "GEN-DUP", "app.exe"},
 		{"other version resource", "app.exe", goodPE.Bytes(), append(versioned, "appended"...), "GEN-DUP", "app.exe"},
+		{"same code with another PDB", "app.exe", goodPE.Bytes(), relinked.Bytes(), "GEN-SAME-ID", "app.exe"},
 		{"strong name", "app.dll", unnamed, named, "GEN-DUP", "app.dll"},
 		{"signed and patched", "app.exe", goodPE.Bytes(), patched, "GEN-SAME-ID", "app.exe"},
 		{"indexed first", "app.pdb", indexed.Bytes(), goodPDB.Bytes(), "GEN-DUP", "app.pdb"},

@@ -36,7 +36,7 @@ func (f *search) writeBuilds(name string, page api.ModulePage) error {
 		}
 		rows = append(rows, []string{render.PackageID(w, b.Package), render.State(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
 		for _, p := range b.Also {
-			rows = append(rows, []string{render.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, "-", "the same file"})
+			rows = append(rows, []string{render.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, render.When(w, p.Package.Time(), now), "the same file"})
 		}
 	}
 	builds := "the builds"

@@ -53,7 +53,7 @@ func (o overview) writeModules(w io.Writer) error {
 	if sum.System > 0 {
 		addLine(s, "of the system: %d of %s complete", sum.SystemComplete, render.Count(sum.System, "module"))
 	}
-	_, err := io.WriteString(w, s.String())
+	_, err := io.WriteString(w, render.Fold(s.String(), render.Columns(w)))
 	return err
 }
 
@@ -194,7 +194,7 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 	if a.Next != "" {
 		addLine(s, "  next: %s", a.Next)
 	}
-	_, err := io.WriteString(w, s.String())
+	_, err := io.WriteString(w, render.Fold(s.String(), render.Columns(w)))
 	return err
 }
 
@@ -226,6 +226,10 @@ func newest(found []api.FoundFile) (shown []api.FoundFile) {
 	return shown
 }
 
+func isServedContent(a api.FindResponse, d catalog.Digest) bool {
+	return slices.ContainsFunc(a.Found, func(f api.FoundFile) bool { return f.Served && f.Digest == d })
+}
+
 func writeFile(w io.Writer, s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 	state := "not served, " + render.State(f.Candidate.State)
 	switch {
@@ -237,6 +241,9 @@ func writeFile(w io.Writer, s *strings.Builder, a api.FindResponse, f api.FoundF
 		state = "incomplete"
 	case f.Served:
 		state = "served"
+	case f.Candidate.State == catalog.StateGood && isServedContent(a, f.Digest):
+		addLine(s, "  identical: %s in package %s, %s %s", f.Path, f.Candidate.Package, f.Product, f.Version)
+		return
 	case f.Candidate.State == catalog.StateGood:
 		state = "not served, another file has priority"
 	}

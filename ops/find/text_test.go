@@ -1,13 +1,21 @@
 package find_test
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile/symfiletest"
+	"symkeep/ops"
+	"symkeep/ops/find"
 )
 
 // TestFindControls: names in a dump or a log neither command the terminal nor look like lines of
@@ -29,5 +37,32 @@ func TestFindControls(t *testing.T) {
 				t.Errorf("find %v prints %q in\n%q", flags, bad, out)
 			}
 		}
+	}
+}
+
+func TestIdenticalFilesAreNotReportedAsUnserved(t *testing.T) {
+	file := func(path string, content byte, served bool) api.FoundFile {
+		candidate := catalog.Candidate{Package: "01JD3Z8QGQ4T6V2W8XN5RAYE7B", State: catalog.StateGood}
+		return api.FoundFile{Candidate: candidate, Path: path, Digest: catalog.Digest{content}, Served: served, Holders: []string{"n1"}}
+	}
+	key := "buildid/" + findELF.String() + "/debuginfo"
+	found := []api.FoundFile{file("first.so", 1, true), file("same.so", 1, false), file("other.so", 2, false)}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		json.NewEncoder(w).Encode(api.FindResponse{Query: key, Answer: api.AnswerServed, Found: found})
+	}))
+	defer server.Close()
+
+	var out strings.Builder
+	c := find.Command(ops.Env{Stdout: render.Terminal{Writer: &out, Columns: 80}})
+	c.SetArgs([]string{key, "--server", server.URL})
+	if err := c.ExecuteContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	text := out.String()
+	if !strings.Contains(text, "identical: same.so") || !strings.Contains(text, "has priority: other.so") {
+		t.Errorf("output:\n%s\nwant same.so as identical, and other.so as not served", text)
+	}
+	if long := regexp.MustCompile(`.{81,}`).FindString(text); long != "" {
+		t.Errorf("the line %q is wider than the terminal", long)
 	}
 }

@@ -15,6 +15,7 @@ import (
 const (
 	sourceContext = 3      // lines before and after the line of a frame
 	maxRows       = 10_000 // on the page; a thread counts as one more
+	maxPlainNote  = 200    // bytes, or about two lines
 	maxGaps       = 3      // above the stacks; the tables below have all
 )
 
@@ -30,10 +31,21 @@ type crashView struct {
 	Behind         string       // reason why the stacks may be out of date
 	Choice         *buildForm   // nil if all modules of the visitor have ids
 
-	Notes []string // what the file lacks
+	Notes []noteView // what the file lacks
 
 	Inlined, Scanned, Guess, Folded, Unread bool // the marks that the page has to explain
 	NoSources                               bool // frames have lines, but no package has their source files
+}
+
+// A noteView is a note above the stacks. The details of a long one are collapsed, so that they don't push the frames off the screen.
+type noteView struct{ Summary, Details string }
+
+func newNoteView(text string) noteView {
+	if len(text) <= maxPlainNote {
+		return noteView{Summary: text}
+	}
+	summary, details, _ := strings.Cut(text, ": ")
+	return noteView{summary, details}
 }
 
 // A buildView says which version has crashed.
@@ -76,6 +88,7 @@ type callView struct {
 	Folder, Base   string // the parts of its location
 	Module, Offset string // the parts of its address
 	Lines          []sourceLine
+	ExplainsGuess  bool // the frame above has no guess with the same reason
 	Open           bool // its lines are unfolded
 }
 
@@ -151,7 +164,10 @@ func hasPlainOffsets(c *api.Crash) bool {
 
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
-	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind, Notes: c.Notes}
+	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind}
+	for _, text := range c.Notes {
+		v.Notes = append(v.Notes, newNoteView(text))
+	}
 	foreign := map[string]bool{} // a library of the system may have been pushed only for its unwind rules
 	for _, t := range stacks.Threads {
 		for _, f := range t.Frames {
@@ -182,6 +198,7 @@ func newThreadView(t render.Thread) threadView {
 	v, showsSource := threadView{Thread: t}, false
 	for _, run := range t.Runs() {
 		part := runView{Run: run}
+		lastGuess := ""
 		for _, c := range run.Calls {
 			row := newCallView(c, run.Foreign)
 			if !run.Foreign { // most threads wait in the system, so their own code says more about them
@@ -189,6 +206,10 @@ func newThreadView(t render.Thread) threadView {
 			}
 			row.Open = !run.Foreign && c.Source != nil && !showsSource // more excerpts would push the callers off the screen
 			showsSource = showsSource || row.Open
+			if !c.Inlined {
+				row.ExplainsGuess = c.Guess != lastGuess
+				lastGuess = c.Guess
+			}
 			part.Rows = append(part.Rows, row)
 		}
 		v.Parts = append(v.Parts, part)

@@ -101,6 +101,23 @@ func TestDoubtsOnPage(t *testing.T) {
 	}
 }
 
+func TestDoubtsAreExplainedOnce(t *testing.T) {
+	f := crashAPI()
+	var frames []api.Frame
+	for _, name := range []string{"a", "b", "c"} {
+		frames = append(frames, api.Frame{Place: api.Place{Function: name}, Guess: "derived from a guess"})
+	}
+	note := "rules are missing: " + strings.Repeat("push them ", maxPlainNote/10)
+	f.answers["POST /api/v1/symbolicate"] = api.Stacks{Notes: []string{note}, Threads: []api.Stack{{Frames: frames}}}
+	page := f.visit("GET", attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`))
+	wantPage(t, page, 200, "<summary>Rules are missing.</summary><p>Push them")
+	marks := strings.Count(page.Body.String(), `</code> <span class="mark warn">guess`)
+	reasons := strings.Count(page.Body.String(), "<small>derived from a guess")
+	if marks != len(frames) || reasons != 1 {
+		t.Errorf("the page has %d marks and %d reasons, want %d and 1", marks, reasons, len(frames))
+	}
+}
+
 // TestAcceptedLibraryWithoutID expects neither a question nor an alert, because the visitor can do nothing.
 func TestAcceptedLibraryWithoutID(t *testing.T) {
 	crash := api.Crash{Modules: []api.CrashModule{{Name: "liblic.so", Problem: render.NoBuildID}}}

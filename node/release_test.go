@@ -117,8 +117,8 @@ func TestBinaryWithoutCode(t *testing.T) {
 		if err != nil || !r.Complete {
 			t.Errorf("gaps = %+v, %v, want none", r.Gaps, err)
 		}
-		if st, err := n.c.PackageDetails(t.Context(), failed.ID); err != nil || st.FixedBy != good.ID {
-			t.Errorf("the failure is fixed by %q, %v, want %s", st.FixedBy, err, good.ID)
+		if st, err := n.c.PackageDetails(t.Context(), failed.ID); err != nil || st.Failure.FixedBy != good.ID {
+			t.Errorf("the failure is fixed by %q, %v, want %s", st.Failure.FixedBy, err, good.ID)
 		}
 	})
 }

@@ -217,6 +217,7 @@ type shown struct {
 	DeletedAt  string            `json:"deleted_at,omitempty"`
 	Protection *api.Protection   `json:"protection,omitempty"`
 	FixedBy    catalog.PackageID `json:"fixed_by,omitempty"`
+	Platforms  []string          `json:"platforms,omitempty"`
 }
 
 func (r *remote) shown(ctx context.Context, id catalog.PackageID) (shown, error) {
@@ -251,7 +252,7 @@ func newShown(st api.PackageStatus) shown {
 		Product: st.Product, Version: st.Version, Labels: st.Labels, Comment: st.Comment, Bytes: st.Bytes, Reason: st.Reason,
 		Checked: st.Checked, Errors: st.Errors, Warnings: st.Warnings, OpenedAt: rfc3339(st.OpenedAt),
 		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Origin: st.Origin,
-		DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.FixedBy,
+		DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.Failure.FixedBy, Platforms: st.Platforms,
 	}
 	d.Findings = append(d.Findings, st.Findings...)
 	return d
@@ -268,9 +269,11 @@ func rfc3339(t time.Time) string {
 func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
 		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", render.State(d.State)},
-		{"built", d.BuiltAt}, {"pushed", d.OpenedAt}, {"committed", d.CommittedAt}, {"verdict", d.VerdictAt}, {"deleted", d.DeletedAt},
+		{"platform", strings.Join(d.Platforms, ", ")}, {"built", d.BuiltAt}, {"pushed", d.OpenedAt}, {"deleted", d.DeletedAt},
 		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin}, {"fixed by", string(d.FixedBy)},
-		{"policy of push", catalog.PolicyOf(d.Policy).String()}, {"policy applied", catalog.PolicyOf(d.Judged).String()},
+	}
+	if own := catalog.PolicyOf(d.Policy).String(); own != catalog.PolicyOf(d.Judged).String() { // the report has the applied policy
+		rows = append(rows, []string{"policy of push", own})
 	}
 	if d.Protection != nil && d.Protection.Reason != d.Pin {
 		rows = append(rows, []string{"protection", d.Protection.Reason})

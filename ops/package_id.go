@@ -92,20 +92,31 @@ func idAfter(prefix string) catalog.PackageID {
 	return catalog.PackageID(prefix[:last] + string(next) + strings.Repeat("0", idLength-len(prefix)))
 }
 
-// newestPackage returns the newest package of a version of a product.
+// newestPackage returns the newest package of a version of a product, and names the others, because one of them may have failed.
 func (s *Servers) newestPackage(ctx context.Context, env Env, product, version string) (catalog.PackageID, error) {
-	var id catalog.PackageID
-	for p, err := range s.EachPackage(ctx, api.PackagesQuery{Product: product, Version: version, Limit: 2}) {
+	const maxOthers = 4
+	var newest catalog.PackageID
+	var others []string
+	for p, err := range s.EachPackage(ctx, api.PackagesQuery{Product: product, Version: version, Platforms: true, Limit: maxOthers + 2}) {
 		if err != nil {
 			return "", err
 		}
-		if id != "" {
-			return id, render.Wrap(env.Stderr, "note: ", "this is the newest of several packages, and the others may have failed. Use `symkeep package list` to see them all, or `symkeep release check` to check the whole version")
+		if newest == "" {
+			newest = p.ID
+			continue
 		}
-		id = p.ID
+		if len(others) == maxOthers {
+			others = append(others, "and more: see `symkeep package list`")
+			break
+		}
+		about := strings.Join(append(p.Platforms, render.State(p.State)), ", ")
+		others = append(others, fmt.Sprintf("%s (%s)", render.PackageID(env.Stderr, p.ID), about))
 	}
-	if id == "" {
+	if newest == "" {
 		return "", fmt.Errorf("no package found for product %.80q and version %.80q: see `symkeep package list`", product, version)
 	}
-	return id, nil
+	if len(others) == 0 {
+		return newest, nil
+	}
+	return newest, render.Wrap(env.Stderr, "note: ", "earlier packages of this version: "+strings.Join(others, ", "))
 }

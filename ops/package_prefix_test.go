@@ -25,7 +25,7 @@ func TestNamingPackages(t *testing.T) {
 		var page api.PackagesPage
 		for _, id := range ids {
 			if before := r.FormValue("before"); before == "" || string(id) < before {
-				page = api.PackagesPage{Packages: []catalog.Package{{ID: id, Product: "app", Version: "1"}}, Next: string(id)}
+				page = api.PackagesPage{Packages: []catalog.Package{{ID: id, Product: "app", Version: "1", State: catalog.StateFailed}}, Next: string(id)}
 				break
 			}
 		}
@@ -45,7 +45,7 @@ func TestNamingPackages(t *testing.T) {
 		{"pin 01JD4", ops.ExitUsage, "at least its first 6 characters"},
 		{"pin 01JD3Z-8", ops.ExitUsage, "use an ID from"},
 		{"pin " + string(ids[0]) + "0", ops.ExitUsage, "use an ID from"},
-		{"show app 1", 0, "note: this is the newest of several packages"},
+		{"show app 1", 0, "note: earlier packages of this version: " + string(ids[1]) + " (failed), "},
 		{"show app 1", 0, "package  " + string(ids[0])},
 	} {
 		var out bytes.Buffer

@@ -65,7 +65,7 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	case "month":
 		parts, head = u.Months, []string{"MONTH"}
 	}
-	rows := [][]string{append(head, "PACKAGES", "STORED", "AS PUSHED")}
+	rows := [][]string{append(head, "PACKAGES", "STORED", "ORIGINAL SIZE")}
 	for _, p := range parts[:min(limit, len(parts))] {
 		row := []string{render.Short(render.OrDash(p.Product), 40)}
 		switch by {
@@ -84,7 +84,11 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 	}
 	_ = render.Linef(w, "\npushed %s; deduplication saves %s, and compression saves %s",
 		render.Size(u.Pushed), render.Size(u.Pushed-u.Unique), render.Size(max(u.Unique-u.Stored, 0)))
-	err := render.Linef(w, "stored %s, or %s with all copies", render.Size(u.Stored), render.Size(u.Copies))
+	stored := render.Size(u.Stored)
+	if u.Copies != u.Stored {
+		stored += ", or " + render.Size(u.Copies) + " including all replicas"
+	}
+	err := render.Linef(w, "stored %s", stored)
 	if u.Deleted > 0 {
 		err = render.Linef(w, "deleted packages use %s of this, which is freed about 16 days after deletion", render.Size(u.Deleted))
 	}
@@ -113,7 +117,7 @@ func writeUsageAge(w io.Writer, u api.Usage) (err error) {
 // writeDisks says how full each disk is, and when it will be full.
 func writeDisks(w io.Writer, u api.Usage, now time.Time) (err error) {
 	for _, d := range u.Disks {
-		err = render.Linef(w, "disk of %s: %.0f %% used, %s free%s", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
+		err = render.Linef(w, "disk of %s: %.0f%% used, %s free%s", render.CleanLine(d.Node), 100*d.Share, render.Size(d.Avail), forecast(d.Growth, now))
 	}
 	if len(u.Silent) > 0 {
 		err = render.Linef(w, "no response from %s", render.CleanLine(strings.Join(u.Silent, ", ")))
@@ -126,16 +130,15 @@ func catalogForecast(c api.CatalogUse) string {
 	if c.Days > 1 {
 		period = fmt.Sprintf("in the last %d days", c.Days)
 	}
-	when := "on " + c.FullAt.Format(time.DateOnly)
 	switch {
 	case c.Files >= c.Limit:
 		return "the limit is reached: delete old builds with `symkeep retention set`"
 	case c.PerDay <= 0:
 		return "no growth " + period
 	case c.FullAt.IsZero():
-		when = "in more than ten years"
+		return "enough for more than ten years"
 	}
-	return fmt.Sprintf("growth of %s a day %s, so the limit will be reached %s", render.Number(int(c.PerDay)), period, when)
+	return fmt.Sprintf("growth of %s a day %s, so the limit will be reached on %s", render.Number(int(c.PerDay)), period, c.FullAt.Format(time.DateOnly))
 }
 
 func forecast(g *api.DiskGrowth, now time.Time) string {

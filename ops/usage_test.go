@@ -30,18 +30,18 @@ func TestUsageText(t *testing.T) {
 	}
 	const rest = `
 pushed 10 GiB; deduplication saves 6.0 GiB, and compression saves 3.0 GiB
-stored 1.0 GiB, or 3.0 GiB with all copies
+stored 1.0 GiB, or 3.0 GiB including all replicas
 deleted packages use 1.0 MiB of this, which is freed about 16 days after deletion
 catalog: 6,000,000 of at most 10,000,000 files, counting every file of every push; growth of 100,000 a day in the last 28 days, so the limit will be reached on 2027-02-01
-disk of n1: 50 % used, 1.0 GiB free; growth of 1.0 MiB a day in the last 21 days, so the node will reject pushes from 2027-02-01, in 39 days
-disk of n2: 25 % used, 3.0 GiB free; no growth in the last 7 days
-disk of n3: 25 % used, 3.0 GiB free
+disk of n1: 50% used, 1.0 GiB free; growth of 1.0 MiB a day in the last 21 days, so the node will reject pushes from 2027-02-01, in 39 days
+disk of n2: 25% used, 3.0 GiB free; no growth in the last 7 days
+disk of n3: 25% used, 3.0 GiB free
 no response from n4
 `
 	for _, tt := range []struct{ args, want string }{
-		{"--limit 1", "PRODUCT  PACKAGES  STORED   AS PUSHED\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: use a higher --limit\n" + rest},
-		{"--per branch", "PRODUCT  BRANCH  PACKAGES  STORED   AS PUSHED\napp      main    7         1.0 GiB  8.0 GiB\n" + rest},
-		{"--per month", "MONTH    PACKAGES  STORED   AS PUSHED\n2026-12  3         1.0 MiB  1.0 GiB\n" + rest},
+		{"--limit 1", "PRODUCT  PACKAGES  STORED   ORIGINAL SIZE\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: use a higher --limit\n" + rest},
+		{"--per branch", "PRODUCT  BRANCH  PACKAGES  STORED   ORIGINAL SIZE\napp      main    7         1.0 GiB  8.0 GiB\n" + rest},
+		{"--per month", "MONTH    PACKAGES  STORED   ORIGINAL SIZE\n2026-12  3         1.0 MiB  1.0 GiB\n" + rest},
 		{"--per year", ""},
 		{"--limit 0", ""},
 	} {

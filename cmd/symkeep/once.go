@@ -41,7 +41,7 @@ func (r *earlyErrors) Report(e agent.Event) {
 		if paths = slices.Compact(paths); len(paths) > earlyFiles {
 			paths = append(paths[:earlyFiles], "...")
 		}
-		e.Note = "found errors in " + strings.Join(paths, ", ") + "; details follow at the end"
+		e.Note = "found errors in " + strings.Join(paths, ", ") + "; details follow after the upload"
 	}
 	r.Reporter.Report(e)
 }

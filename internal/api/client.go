@@ -141,6 +141,9 @@ func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, e
 	for k, s := range q.Labels {
 		v.Add("label", k+"="+s)
 	}
+	if q.Failure {
+		v.Set("failure", "true")
+	}
 	if q.Platforms {
 		v.Set("platforms", "true")
 	}

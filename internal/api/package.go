@@ -119,8 +119,6 @@ type PackageStatus struct {
 	FilesExpired bool `json:"files_expired,omitempty"`
 	// Protection is set in a response to ?protection=true if the package is protected.
 	Protection *Protection `json:"protection,omitempty"`
-	// FixedBy is set in a response to ?fix=true if a good package has replaced this failed one.
-	FixedBy catalog.PackageID `json:"fixed_by,omitempty"`
 }
 
 // QueueProgress describes the packages of all products that were committed before a package, and have no verdict yet.
@@ -167,6 +165,9 @@ type PackagesQuery struct {
 
 	// Platforms asks for catalog.Package.Platforms, for which the node reads rows of files. Former versions ignore it.
 	Platforms bool `json:"-"`
+
+	// Failure requests catalog.Package.Failure.
+	Failure bool `json:"-"`
 }
 
 // Narrows reports whether the query leaves out packages because of what they are. Patterns that any text matches do not.

@@ -17,9 +17,9 @@ type Protection struct {
 	Held     bool              `json:"held,omitempty"`    // the trash keeps it for as long as a release needs it
 }
 
-// PackageDetails returns the state of a package with its platforms, its protection and its fix, for which the server reads its files.
+// PackageDetails returns the state of a package with its platforms, its protection and its failure state, for which the server reads its files.
 func (c *Client) PackageDetails(ctx context.Context, id catalog.PackageID) (PackageStatus, error) {
-	return get[PackageStatus](ctx, c, packagePath(id, "?platforms=true&protection=true&fix=true"))
+	return get[PackageStatus](ctx, c, packagePath(id, "?platforms=true&protection=true&failure=true"))
 }
 
 // IsSalvageable reports whether a package has failed, but is pinned and still has its files. Callers who may push its product can

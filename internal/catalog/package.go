@@ -177,6 +177,9 @@ type Package struct {
 	// LeftOut says why the package is not part of its version's pinned release, if there is one. Only answers of the API have it.
 	LeftOut Exclusion `json:"left_out,omitempty"`
 
+	// Failure says what has become of a failed or stuck package. Only API responses have it, on request.
+	Failure FailureState `json:"failure,omitzero"`
+
 	Pin      string      `json:"pin,omitempty"`      // who pinned the package, and why; since feature level 7. API responses also include the pin of its tag or release
 	Unpinned bool        `json:"unpinned,omitempty"` // a user lifted the pin of its tag or release; since feature level 8
 	Used     ClusterTime `json:"used,omitempty"`     // about when a debugger last fetched a file; since feature level 7
@@ -271,4 +274,10 @@ func CheckText(what, s string, limit int) error {
 		return fmt.Errorf("%s %.80q: not plain UTF-8 text: %w", what, s, ErrInvalid)
 	}
 	return nil
+}
+
+// A FailureState is zero if a failure is not fixed but needs no action, as for a pull request, or if it is too old to compare.
+type FailureState struct {
+	NeedsAction bool      `json:"needs_action,omitempty"` // it is shown in red
+	FixedBy     PackageID `json:"fixed_by,omitempty"`     // the good package that has replaced it
 }

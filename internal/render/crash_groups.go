@@ -140,7 +140,12 @@ func ShortCommit(commit string) string {
 }
 
 // CrashSystem returns a text such as "Windows NT 10.0.19045 amd64".
-func CrashSystem(s api.SystemInfo) string { return joinSet(" ", s.OS, s.Version, s.CPU) }
+func CrashSystem(s api.SystemInfo) string {
+	if s.CPU == "amd64" { // Breakpad's name, which JSON keeps
+		s.CPU = "x64"
+	}
+	return joinSet(" ", s.OS, s.Version, s.CPU)
+}
 
 // CrashTime returns the time of a crash or of its file, or an empty text.
 func CrashTime(i api.CrashInfo) string {

@@ -137,3 +137,11 @@ func State(s catalog.State) string {
 	}
 	return string(s)
 }
+
+// Replicas says how many replicas a cluster keeps of each file. It cannot keep more than it has nodes.
+func Replicas(configured, nodes int) string {
+	if nodes >= configured {
+		return Count(configured, "replica")
+	}
+	return fmt.Sprintf("%s (%d once there are enough nodes)", Count(nodes, "replica"), configured)
+}

@@ -109,7 +109,7 @@ func nodeTable(st api.ClusterStatus) *Table {
 		if n.ID == st.Leader {
 			role = "leader"
 		}
-		disk := Cell{Text: fmt.Sprintf("%.0f %%", 100*n.Disk.Share), Data: fmt.Sprintf("%.4f", n.Disk.Share), Number: true}
+		disk := Cell{Text: fmt.Sprintf("%.0f%%", 100*n.Disk.Share), Data: fmt.Sprintf("%.4f", n.Disk.Share), Number: true}
 		if n.Disk.Level != "ok" {
 			disk.Mark, disk.Note = "warn", n.Disk.Level
 		}
@@ -163,3 +163,6 @@ func (u *UI) clearAlarms(r request) (outcome, error) {
 	o := outcome{Next: clusterPath, notice: notice{Text: "Cleared all alarms. An alarm is raised again if the problem persists."}}
 	return o, u.api.ClearAlarms(r.Context(), api.AlarmRequest{})
 }
+
+// ReplicasKept describes the number of replicas of each file.
+func (v clusterView) ReplicasKept() string { return render.Replicas(v.Replicas, len(v.Nodes)) }

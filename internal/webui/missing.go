@@ -18,8 +18,9 @@ type missingView struct {
 	More   int    // symbols that are not in the tables
 	All    string // address of the page with more symbols; empty if there is none
 
-	Nameless bool // a debugger has sent only the id of a module
-	Unknown  bool // an error has prevented the list
+	Nameless   bool // a debugger has sent only the id of a module
+	OtherNames bool // a named module belongs to no product
+	Unknown    bool // an error has prevented the list
 }
 
 func (u *UI) missing(r request) (*Page, error) {
@@ -42,6 +43,7 @@ func (u *UI) missing(r request) (*Page, error) {
 	}
 	v := missingView{MissingSymbols: m, Filter: r.URL.Query(), Chart: missesChart(m.Days), More: m.Total - len(m.Missing)}
 	v.Nameless = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module == "" && !s.Own })
+	v.OtherNames = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module != "" && !s.Own })
 	if v.More > 0 && q.Limit == 0 {
 		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}

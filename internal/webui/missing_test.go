@@ -88,7 +88,7 @@ func TestMissingPage(t *testing.T) {
 	}
 
 	answers["/api/v1/missing"] = api.MissingSymbols{Missing: []api.MissingSymbol{{Role: api.KeyDebug, ID: "ab12"}}}
-	const hint = "may be one of yours"
+	const hint = "send only the build ID"
 	if _, nameless := load(u, "GET", "/ui/missing", nil); !strings.Contains(nameless, hint) || strings.Contains(page, hint) {
 		t.Errorf("want %q only for a module without a name:\n%s", hint, nameless)
 	}

@@ -133,7 +133,7 @@ func diskUse(nodes []api.NodeStatus) string {
 	if fullest.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("the fullest disk is on %s, with %.0f %% used and %s free", fullest.Name, 100*fullest.Disk.Share, render.Size(fullest.Disk.Avail))
+	return fmt.Sprintf("the fullest disk is on %s, with %.0f%% used and %s free", fullest.Name, 100*fullest.Disk.Share, render.Size(fullest.Disk.Avail))
 }
 
 func verdictChart(days []api.DayVerdicts) Chart {

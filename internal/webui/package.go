@@ -46,6 +46,9 @@ func (v packageView) CanUndelete() bool { return api.ChangeUndelete.Affects(v.Pa
 // CanRetry reports whether the package can be validated again.
 func (v packageView) CanRetry() bool { return api.ChangeRetry.Affects(v.Package) && !v.FilesExpired }
 
+// Mark returns the color for the state of the package.
+func (v packageView) Mark() string { return packageState(v.Package).Mark }
+
 // WaivableErrors returns the files whose errors go away if their gaps are accepted.
 func (v packageView) WaivableErrors() (files []string) {
 	for _, g := range v.Problems {

@@ -203,7 +203,7 @@ func TestEmptyOverview(t *testing.T) {
 func TestPackagesQuery(t *testing.T) {
 	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
 	f.visit("GET", "/ui/packages?product=app*&branch=main&by=ann&search=x+y&since=2026-05-01&until=2026-05-02")
-	want := "GET /api/v1/packages?by=ann&label=branch%3Dmain&limit=50&platforms=true&product=app%2A&search=x+y&since=2026-05-01T00%3A00%3A00Z&until=2026-05-03T00%3A00%3A00Z"
+	want := "GET /api/v1/packages?by=ann&failure=true&label=branch%3Dmain&limit=50&platforms=true&product=app%2A&search=x+y&since=2026-05-01T00%3A00%3A00Z&until=2026-05-03T00%3A00%3A00Z"
 	if !slices.Contains(f.asked, want) {
 		t.Errorf("the page asks %s, want %s", f.asked, want)
 	}

@@ -183,7 +183,7 @@ func packageRow(p catalog.Package) []Cell {
 	if p.Origin != nil {
 		by = text(p.Origin.Who())
 	}
-	status := state(p.State)
+	status := packageState(p)
 	if p.Pin != "" {
 		status.Badge = "pinned"
 	}
@@ -191,6 +191,18 @@ func packageRow(p catalog.Package) []Cell {
 	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), text(strings.Join(p.Platforms, ", ")), status, text(p.Labels[catalog.LabelBranch]),
 		{Text: shortID(commit), Data: commit, Code: true}, by,
 		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt), text(string(p.ID))}
+}
+
+// packageState shows a failure in red only while it needs action.
+func packageState(p catalog.Package) Cell {
+	cell := state(p.State)
+	switch {
+	case p.Failure.NeedsAction:
+		cell.Mark = "bad"
+	case p.Failure.FixedBy != "":
+		cell.Text, cell.Mark = cell.Text+", fixed", "quiet"
+	}
+	return cell
 }
 
 // shortID returns the beginning of a commit or of the id of a file, which is enough for the search.

@@ -76,7 +76,22 @@ func TestAcceptOnPackagePage(t *testing.T) {
 	if !strings.Contains(asked, `["pay.dll","zip.dll"]`) || !strings.Contains(asked, "/retry") {
 		t.Errorf("requests:\n%s\nwant both files to be accepted, and a retry", asked)
 	}
+}
 
-	f.answers[row] = api.PackageStatus{Package: catalog.Package{ID: pageID, State: catalog.StateFailed}, FixedBy: "LATER"}
-	wantPage(t, f.visit("GET", page), 200, `<a href="/ui/packages/LATER">A later push</a> has fixed it`)
+func TestFailureIsRedOnlyWhileItNeedsAction(t *testing.T) {
+	for _, tt := range []struct {
+		failure    catalog.FailureState
+		mark, text string
+	}{
+		{catalog.FailureState{NeedsAction: true}, "bad", "!A later push"},
+		{catalog.FailureState{}, "warn", "!A later push"},
+		{catalog.FailureState{FixedBy: "LATER"}, "quiet", `<a href="/ui/packages/LATER">A later push</a> has fixed it`},
+	} {
+		f := newFakeAPI(catalog.RolePusher, catalog.StateFailed)
+		p := catalog.Package{ID: pageID, State: catalog.StateFailed, Failure: tt.failure}
+		f.answers["GET /api/v1/packages/"+string(pageID)] = api.PackageStatus{Package: p}
+		f.answers["GET /api/v1/packages"] = api.PackagesPage{Packages: []catalog.Package{p}}
+		wantPage(t, f.visit("GET", "/ui/packages/"+string(pageID)), 200, `"message `+tt.mark+`"><strong>Failed`, tt.text)
+		wantPage(t, f.visit("GET", "/ui/packages"), 200, `"mark `+tt.mark+`">failed`)
+	}
 }

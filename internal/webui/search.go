@@ -137,6 +137,7 @@ func searchPage(r request, v searchView, packages api.PackagesPage, files api.Fi
 func (u *UI) listPackages(r request, q api.PackagesQuery) (all api.PackagesPage, err error) {
 	rows := q.Limit
 	q.Platforms = true
+	q.Failure = !r.exporting()
 	if r.exporting() {
 		rows = maxExport
 	}

@@ -78,7 +78,7 @@ func stamp(t time.Time) Cell {
 // state returns a cell with the state of a package.
 func state(s catalog.State) Cell {
 	mark := map[catalog.State]string{
-		catalog.StateGood: "good", catalog.StateFailed: "bad", catalog.StateStuck: "bad",
+		catalog.StateGood: "good", catalog.StateFailed: "warn", catalog.StateStuck: "warn",
 		catalog.StateOpen: "warn", catalog.StateCommitted: "warn",
 	}[s]
 	if mark == "" {
@@ -121,8 +121,9 @@ type column struct {
 
 // displayTitles maps column names to the headings that pages show. Exports keep the column names, because scripts depend on them.
 var displayTitles = map[string]string{
-	"Id": "ID", "Ids": "IDs", "Answer": "Response", "Program": "Client", "Programs": "Binaries", "Before": "Previously",
-	"Copies": "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",
+	"Id": "ID", "Ids": "IDs", "Answer": "Response", "Program": "Client", "Programs": "Binaries",
+	"To repair": "Missing replicas",
+	"Copies":    "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",
 }
 
 // Shown returns the columns that have a value in at least one row.

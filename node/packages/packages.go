@@ -28,8 +28,8 @@ type Config struct {
 	Locator *lookup.Locator
 	Checked func() map[catalog.PackageID]int // returns how many files this node has checked, for each package that it validates
 
-	// FixOf returns the package that has replaced a failed one, or "".
-	FixOf func(context.Context, catalog.Package) (catalog.PackageID, error)
+	// DescribeFailures sets the Failure of the packages in a list. It may be nil.
+	DescribeFailures func(context.Context, []catalog.Package) error
 }
 
 // A Service shows and changes packages. It is safe for concurrent use.
@@ -183,6 +183,11 @@ func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.Pa
 	if err := s.prepareRows(ps); err != nil {
 		return api.PackagesPage{}, err
 	}
+	if q.Failure {
+		if err := s.describeFailures(ctx, ps); err != nil {
+			return api.PackagesPage{}, err
+		}
+	}
 	for i := range ps {
 		if !q.Platforms {
 			continue
@@ -312,7 +317,16 @@ func changedBy(ctx context.Context, named string) string {
 	return text
 }
 
-// PackageFix returns the good package that has replaced a failed one, or "".
-func (s *Service) PackageFix(ctx context.Context, p catalog.Package) (catalog.PackageID, error) {
-	return s.cfg.FixOf(ctx, p)
+// PackageFailure says whether a failed package needs action, or has been replaced.
+func (s *Service) PackageFailure(ctx context.Context, p catalog.Package) (catalog.FailureState, error) {
+	list := []catalog.Package{p}
+	err := s.describeFailures(ctx, list)
+	return list[0].Failure, err
+}
+
+func (s *Service) describeFailures(ctx context.Context, list []catalog.Package) error {
+	if s.cfg.DescribeFailures == nil {
+		return nil
+	}
+	return s.cfg.DescribeFailures(ctx, list)
 }

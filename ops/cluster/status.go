@@ -115,12 +115,12 @@ func writeStatus(w io.Writer, v view) error {
 	writeAlarms(b, v)
 	fmt.Fprintln(b)
 	render.Wrap(b, "", fmt.Sprintf("cluster %s, term %d, commit %d, feature level %d; seen from %s", v.ClusterID, v.Term, v.Commit, v.Feature, v.from))
-	short := fmt.Sprintf("%d of them with too few copies", v.Under)
+	short := fmt.Sprintf("%d of them under-replicated", v.Under)
 	if v.Lost > 0 {
-		short += fmt.Sprintf(" and %d without a copy on a running node", v.Lost)
+		short += fmt.Sprintf(" and %d without a replica on a running node", v.Lost)
 	}
 	render.Wrap(b, "", fmt.Sprintf("%s, %s; layout %d, %s; %s waiting",
-		render.Count(v.Blobs, "blob"), short, v.Layout, render.Count(v.Replicas, "replica"), render.Count(v.MailQueue, "notification")))
+		render.Count(v.Blobs, "blob"), short, v.Layout, render.Replicas(v.Replicas, len(v.Nodes)), render.Count(v.MailQueue, "notification")))
 	if text := accessText(v.Access); text != "" {
 		render.Wrap(b, "", text)
 	}

@@ -36,7 +36,7 @@ func Packages(node PackageTable) symhttp.Group {
 	h := packages{node}
 	return group(
 		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, newest first").Filtered(),
-		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam, fixParam), "show the state, verdict and findings of a package").Filtered(),
+		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam, failureParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
@@ -69,14 +69,14 @@ type protectionFinder interface {
 	PackageProtection(ctx context.Context, id catalog.PackageID) (*api.Protection, error)
 }
 
-var fixParam = openapi.InQuery[bool]("fix", "include the package that has replaced this one, if it has failed")
+var failureParam = openapi.InQuery[bool]("failure", "include whether a failed package needs action, or which package has replaced it")
 
-// A fixFinder is a PackageTable that can also find the push that has replaced a failed one.
-type fixFinder interface {
-	PackageFix(ctx context.Context, p catalog.Package) (catalog.PackageID, error)
+// A failureFinder is a PackageTable that can also say what has become of a failed package.
+type failureFinder interface {
+	PackageFailure(ctx context.Context, p catalog.Package) (catalog.FailureState, error)
 }
 
-// showPackage only includes the platforms, the protection and the fix on request, because finding them requires reading the package's file list.
+// showPackage only includes the platforms, the protection and the failure state on request, because finding them requires reading the package's file list.
 func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {
 	st, err := h.packageStatus(ctx, rq, id)
 	if err != nil {
@@ -90,9 +90,9 @@ func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catal
 	if ok && err == nil && rq.QueryArgs().GetBool(protectionParam.Name) {
 		st.Protection, err = planner.PackageProtection(ctx, id)
 	}
-	fixes, ok := h.node.(fixFinder)
-	if ok && err == nil && st.State == catalog.StateFailed && rq.QueryArgs().GetBool(fixParam.Name) {
-		st.FixedBy, err = fixes.PackageFix(ctx, st.Package)
+	failures, ok := h.node.(failureFinder)
+	if ok && err == nil && rq.QueryArgs().GetBool(failureParam.Name) {
+		st.Failure, err = failures.PackageFailure(ctx, st.Package)
 	}
 	return st, err
 }
@@ -145,6 +145,7 @@ var packagesParams = []openapi.Param{
 	openapi.InQuery[[]string]("label", "packages with this label, as KEY=VALUE, such as branch=main"),
 	openapi.InQuery[string]("by", "packages that this token, user, user@host or address pushed"),
 	openapi.InQuery[bool]("platforms", "include the platforms of each package"),
+	failureParam,
 	openapi.InQuery[string]("search", "case-insensitive words, each matching part of the product, version, branch or tag, or the start of the package ID or another label"),
 	openapi.InQuery[string]("since", "packages pushed since this day, time, or age such as 7d"),
 	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a date includes that whole day in UTC"),
@@ -164,6 +165,7 @@ func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 		Search:  string(args.Peek("search")),
 	}
 	q.Platforms = args.GetBool("platforms")
+	q.Failure = args.GetBool(failureParam.Name)
 	var err error
 	if since := args.Peek("since"); len(since) > 0 {
 		if q.Since, _, err = api.ParsePeriod(string(since), time.Now()); err != nil {

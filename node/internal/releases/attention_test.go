@@ -226,3 +226,30 @@ func TestOnlyItsOwnVersionFixesARelease(t *testing.T) {
 		}
 	}
 }
+
+func TestFailureStatesInLists(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorldWithPins(t, raftfsm.MaxFeature)
+		want := map[catalog.PackageID]catalog.FailureState{}
+		fixed := w.pushNow("shop", "1 failed a branch=main")
+		want[fixed] = catalog.FailureState{FixedBy: w.pushNow("shop", "2 good a branch=main")}
+		want[w.pushNow("shop", "3 failed a branch=main pr=4")] = catalog.FailureState{}
+		want[w.pushNow("game", "1 failed a branch=main")] = catalog.FailureState{NeedsAction: true}
+		var list []catalog.Package
+		for id := range want {
+			p, err := w.fsm.Package(id)
+			if err != nil {
+				t.Fatal(err)
+			}
+			list = append(list, p)
+		}
+		if err := w.DescribeFailures(t.Context(), list); err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range list {
+			if p.Failure != want[p.ID] {
+				t.Errorf("%s %s: failure = %+v, want %+v", p.Product, p.Version, p.Failure, want[p.ID])
+			}
+		}
+	})
+}

@@ -52,23 +52,39 @@ func (s *Service) FixesFailure(ctx context.Context, p catalog.Package) (bool, er
 	return s.followsForgottenFailure(p, failed)
 }
 
-// FixOf returns the good package that has replaced a failed one. It returns "" if there is none, or if the failure is too old to compare.
-func (s *Service) FixOf(ctx context.Context, p catalog.Package) (catalog.PackageID, error) {
-	ctx = access.WithScope(ctx, catalog.Scope{Products: []string{p.Product}})
+// DescribeFailures sets the Failure of the failed and stuck packages in a list.
+func (s *Service) DescribeFailures(ctx context.Context, packages []catalog.Package) error {
+	states := map[catalog.PackageID]*catalog.FailureState{}
+	var scope catalog.Scope
+	for i, p := range packages {
+		if p.State == catalog.StateFailed || p.State == catalog.StateStuck {
+			states[p.ID] = &packages[i].Failure
+			scope.Products = append(scope.Products, p.Product)
+		}
+	}
+	if len(states) == 0 {
+		return nil
+	}
+	ctx = access.WithScope(ctx, scope)
 	s.progressMu.Lock()
 	defer s.progressMu.Unlock()
 	failed, err := s.recentFailures(ctx)
+	if err != nil {
+		return err
+	}
 	for e, h := range failed {
-		if e.id != p.ID {
+		state := states[e.id]
+		if state == nil {
 			continue
 		}
 		compared, err := s.compareFailure(ctx, e, h)
 		if err != nil {
-			return "", err
+			return err
 		}
-		return compared.fixedBy, nil
+		state.FixedBy = compared.fixedBy
+		state.NeedsAction = compared.open != nil && compared.concern.ofFailure().NeedsAction
 	}
-	return "", err
+	return nil
 }
 
 // followsForgottenFailure reports whether the package before p failed, and is not among the recent failures.

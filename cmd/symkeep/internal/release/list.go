@@ -20,7 +20,7 @@ func listCommand(env ops.Env) *cobra.Command {
 		Short: "list versions and show whether they are complete and pinned",
 		Long: "List a product's versions, highest first, to see which are complete and which are pinned. Without\n" +
 			"PRODUCT, list the latest version of each product.\n\n" +
-			"STATUS is the result of `release check` without shipped files, and doesn't affect the exit status.\n" +
+			"STATE is the result of `release check` without shipped files, and doesn't affect the exit status.\n" +
 			"A release or the newest build of main needs action if it has gaps that no running job can close.\n" +
 			"PIN shows whether the version's packages are protected from deletion.",
 		Example: "  symkeep release list shop\n  symkeep release list shop --search 2.3",
@@ -100,7 +100,7 @@ func writeList(w io.Writer, list api.ReleasesPage) error {
 	if len(list.Releases) == 0 {
 		return render.Wrap(w, "", "no versions found")
 	}
-	rows := [][]string{{"PRODUCT", "VERSION", "STATUS", "PIN", "PACKAGES", "PUSHED", "BRANCH"}}
+	rows := [][]string{{"PRODUCT", "VERSION", "STATE", "PIN", "PACKAGES", "PUSHED", "BRANCH"}}
 	for _, r := range list.Releases {
 		status := "complete"
 		switch {

@@ -54,12 +54,12 @@ func (r *earlyErrors) explain(w io.Writer) {
 	}
 }
 
-var errorDetails = lazyre.New(`(?m)^(error .*\n)( .*\n)+`)
+var findingDetails = lazyre.New(`(?m)^((?:error|warning) .*\n)( .*\n)+`)
 
-// writeTitles prints a report without the details of errors, because annotations have them. The titles stay for scripts.
+// writeTitles prints a report without the details of errors and warnings, which annotations have. The titles stay for scripts.
 func writeTitles(w io.Writer, r api.Result, report func(io.Writer, api.Result) error) error {
 	var b strings.Builder
 	_ = report(&b, r) // a builder does not fail
-	_, err := io.WriteString(w, errorDetails().ReplaceAllString(b.String(), "$1"))
+	_, err := io.WriteString(w, findingDetails().ReplaceAllString(b.String(), "$1"))
 	return err
 }

@@ -126,6 +126,8 @@ func texts(v any) []string {
 var decided = map[string]scenario{
 	// The linker made one file, which was signed later. Both work in a debugger, and the signed one is served.
 	"pe-unsigned-twin": {Verdict: string(catalog.Good), Warnings: []string{"GEN-DUP"}},
+	// An identical copy is stored once, so its GEN-DUP is only informational.
+	"dup-identical": {Verdict: string(catalog.Good)},
 	// gdb and Delve read the DWARF inside, so the builder of a Go program has nothing to fix.
 	"go-windows": {Verdict: string(catalog.Good), Warnings: []string{"PE-TS0"}},
 }

@@ -103,5 +103,8 @@ func testPastedCrash(t *testing.T, n *node, report string) {
 	if got := strings.TrimSpace(tab.text("#stacks mark")); got != "return item->count * item->cents;" {
 		t.Errorf("the line of the crash = %q", got)
 	}
-	tab.look("sanitizer", evaluate[string](tab, "location.href"), "cart_total(cart, argc)", axeCore(t))
+	if all := evaluate[string](tab, `document.querySelector("#stacks").textContent`); !strings.Contains(all, "cart_total(cart, argc)") {
+		t.Errorf("the collapsed frames lack the source line of main:\n%s", all)
+	}
+	tab.look("sanitizer", evaluate[string](tab, "location.href"), "item->count * item->cents", axeCore(t))
 }

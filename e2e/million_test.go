@@ -46,7 +46,7 @@ func TestMillionMembers(t *testing.T) {
 		pushRSS, nodeRSS int64
 	}{
 		{overLimit, 3, refusal, refusal, 10 * time.Second, 150 << 20, 150 << 20},
-		{atLimit, 0, "999,999 ignored", `"ignored":999999`, 90 * time.Second, 4 << 30, 1500 << 20},
+		{atLimit, 0, "ignored  999,999 files", `"ignored":999999`, 90 * time.Second, 4 << 30, 1500 << 20},
 	} {
 		name := filepath.Base(tt.archive)
 		check := func(who string, took time.Duration, rss, limit int64) {

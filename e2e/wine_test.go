@@ -38,7 +38,7 @@ func TestWindows(t *testing.T) {
 		w.run(t, `symkeep check "Debug Dir\"`, 3, "PDB-TRUNC")
 		w.run(t, `symkeep check 'debug dir/**/*.EXE'`, 0, "in 1 file")
 		for _, old := range []string{`'old'`, `.\Old\`, `".\Debug Dir\Old\"`, `"%~dp0Debug Dir\Old"`} {
-			w.run(t, `symkeep check "Debug Dir\" --exclude `+old, 0, "1 excluded")
+			w.run(t, `symkeep check --verbose "Debug Dir\" --exclude `+old, 0, "1 excluded")
 		}
 		w.run(t, `lock "Debug Dir\build.log" symkeep check "Debug Dir" --exclude Old`, 0, "skipped build.log: locked by another process")
 		w.run(t, `lock "Debug Dir\app.pdb" symkeep check "Debug Dir" --exclude Old`, 1, "app.pdb: locked by another process")

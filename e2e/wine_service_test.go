@@ -162,10 +162,26 @@ func (s *wineService) pushDuringBackup(t *testing.T) {
 	}
 }
 
-func (s *wineService) purgeDuringDownload(t *testing.T) {
-	makeELF(t, s.dir, "secret", 16<<20) // more than the buffers of a connection
-	for key, digest := range s.push(t, "secret", "secret") {
+const secretBytes = 16 << 20 // more than the buffers of a connection
+
+// fillCache downloads the secret file until the cache has it.
+func (s *wineService) fillCache(t *testing.T, key, digest string) {
+	eventually(t, "the file is cached", func() error {
 		checkServed(t, map[string]string{key: digest}, s.n)
+		files, _ := filepath.Glob(filepath.Join(s.home, "data/cache", digest+"*"))
+		for _, file := range files {
+			if info, err := os.Stat(file); err == nil && info.Size() >= secretBytes {
+				return nil
+			}
+		}
+		return fmt.Errorf("no complete file among %q", files)
+	})
+}
+
+func (s *wineService) purgeDuringDownload(t *testing.T) {
+	makeELF(t, s.dir, "secret", secretBytes)
+	for key, digest := range s.push(t, "secret", "secret") {
+		s.fillCache(t, key, digest)
 		resp, err := ask(s.n, key)
 		if err != nil {
 			t.Fatal(err)
@@ -175,9 +191,15 @@ func (s *wineService) purgeDuringDownload(t *testing.T) {
 		if status, _ := get(t, s.n, key); status != http.StatusNotFound {
 			t.Errorf("GET %s = %d after the purge, want 404", key, status)
 		}
-		s.awaitFiles(t, "data/cache/"+digest+"*", false)
-		io.Copy(io.Discard, resp.Body) // Wine lists a deleted file until it is closed
+		// Wine lists a deleted file until it is closed. So read on, but slowly enough for the node to delete the file first.
+		eventually(t, "the download ends", func() error {
+			if _, err := io.CopyN(io.Discard, resp.Body, 32<<10); err == nil {
+				return errors.New("it is still running")
+			}
+			return nil
+		})
 		resp.Body.Close()
+		s.awaitFiles(t, "data/cache/"+digest+"*", false)
 		s.awaitFiles(t, "data/blobs/*/*/"+digest+"*", false)
 		break
 	}

@@ -25,15 +25,15 @@ type operation struct {
 	run  func(*trial)
 
 	sampled  bool // the quick test may choose it
-	parallel int  // trials at a time, if not the default
+	parallel int  // trials at a time, if its nodes wait so much that the default would leave the CPUs idle
 }
 
 var operations = []operation{
 	{name: "first-start", run: firstStart, sampled: true},
-	{name: "first-start-of-three", run: firstStartOfThree},
+	{name: "first-start-of-three", run: firstStartOfThree, parallel: 24},
 	{name: "push", run: push, sampled: true},
 	{name: "purge", run: purge, sampled: true},
-	{name: "snapshot", run: takeSnapshot, parallel: 16}, // its nodes mostly wait
+	{name: "snapshot", run: takeSnapshot, parallel: 16},
 	{name: "snapshot-from-leader", run: receiveSnapshot, sampled: true},
 	{name: "backup", run: saveBackup, sampled: true},
 	{name: "restore", run: restoreBackup, sampled: true},

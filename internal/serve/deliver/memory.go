@@ -15,6 +15,10 @@ const (
 	bufferSize = cab.RunRoom // every block has a buffer of this size
 	pieceSize  = 32 << 10    // the buffer of a client that may not pin a block
 
+	// longestQueue limits the blocks that wait for the disk cache. With a slow disk, more of them would only displace the blocks that
+	// the slower clients of a crowd still need.
+	longestQueue = 16
+
 	// spareFor is how long a spare block may keep the blocks of other streams from becoming spare.
 	spareFor = 5 * time.Second
 
@@ -54,7 +58,7 @@ func newMemory(limit int64) *memory {
 	return &memory{
 		window:     limit * 5 / 8, // the garbage collector lets the heap grow to twice its live size
 		maxSending: blocks / 2,
-		maxQueued:  blocks / 4,
+		maxQueued:  min(blocks/4, longestQueue),
 		maxSpare:   blocks / 8,
 		idle:       map[*block]struct{}{},
 	}

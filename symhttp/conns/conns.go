@@ -179,7 +179,10 @@ func (c *Conns) list() []*Conn {
 }
 
 // Limit returns ln with an Accept that first waits until one more connection is allowed.
-func (c *Conns) Limit(ln net.Listener) net.Listener { return &limitedListener{ln, c} }
+func (c *Conns) Limit(ln net.Listener) net.Listener {
+	speedUpLoopback(ln)
+	return &limitedListener{ln, c}
+}
 
 type limitedListener struct {
 	net.Listener

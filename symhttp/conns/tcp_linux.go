@@ -2,6 +2,7 @@ package conns
 
 import (
 	"net"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,9 +15,19 @@ func speedUpLocal(conn net.Conn) {
 	if !ok || !withinMachine(t.LocalAddr(), t.RemoteAddr()) {
 		return
 	}
-	setOption(t, func(fd int) error {
-		return unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") // every kernel has it
-	})
+	setOption(t, useReno)
+}
+
+// speedUpLoopback is speedUpLocal for all connections of a listener on loopback. It gains more, because the kernel keeps pacing a
+// connection that has started with BBR.
+func speedUpLoopback(ln net.Listener) {
+	if t, ok := ln.(*net.TCPListener); ok && t.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		setOption(t, useReno)
+	}
+}
+
+func useReno(fd int) error {
+	return unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") // every kernel has it
 }
 
 func withinMachine(local, remote net.Addr) bool {
@@ -40,7 +51,7 @@ func (c *Conn) FillPackets() (end func()) {
 }
 
 // setOption sets an option that only makes a connection faster.
-func setOption(t *net.TCPConn, set func(fd int) error) {
+func setOption(t syscall.Conn, set func(fd int) error) {
 	raw, err := t.SyscallConn()
 	if err != nil {
 		return // it is closed

@@ -34,6 +34,23 @@ func TestSpeedUpLocal(t *testing.T) {
 	}
 }
 
+func TestLoopbackListenerStartsWithReno(t *testing.T) {
+	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	new(Conns).Limit(ln)
+	var got string
+	setOption(ln, func(fd int) error {
+		got, err = unix.GetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION)
+		return err
+	})
+	if got != "reno" {
+		t.Errorf("congestion control = %q, %v, want reno", got, err)
+	}
+}
+
 // TestFillPackets expects that a connection waits for full packets only until end is called.
 func TestFillPackets(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -6,3 +6,6 @@ import "net"
 
 // speedUpLocal does nothing here.
 func speedUpLocal(net.Conn) {}
+
+// speedUpLoopback does nothing here.
+func speedUpLoopback(net.Listener) {}

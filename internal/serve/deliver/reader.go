@@ -175,13 +175,9 @@ func (r *reader) current(until time.Time) (extent, error) {
 	if r.cursor.next == r.cursor.end {
 		return extent{}, r.wrongLength()
 	}
-	e, ok := r.locateOnDisk()
-	if !ok {
-		b, err := r.awaitBlock(until)
-		if err != nil {
-			return extent{}, err
-		}
-		e = extent{block: b, size: len(b.data)}
+	e, err := r.locate(until)
+	if err != nil {
+		return extent{}, err
 	}
 	r.readAheadOnce()
 
@@ -203,6 +199,22 @@ func (r *reader) wrongLength() error {
 	err := fmt.Errorf("blob %s: the data does not have the length that the header says: %w", r.src.digest, cab.ErrCorrupt)
 	r.src.fail(err)
 	return err
+}
+
+// locate returns the whole current block, from a file or else from memory.
+func (r *reader) locate(until time.Time) (extent, error) {
+	for {
+		if e, ok := r.locateOnDisk(); ok {
+			return e, nil
+		}
+		b, err := r.awaitBlock(until)
+		if err != nil {
+			return extent{}, err
+		}
+		if b != nil {
+			return extent{block: b, size: len(b.data)}, nil
+		}
+	}
 }
 
 // locateOnDisk returns the whole current block if a file has it.
@@ -233,20 +245,23 @@ func (r *reader) locateOnDisk() (extent, bool) {
 	return e, err == nil
 }
 
-// awaitBlock returns the current block in memory, pinned.
+// awaitBlock returns the current block in memory, pinned. It returns nil if the block has just reached the disk, and needs no load.
 func (r *reader) awaitBlock(until time.Time) (*block, error) {
 	if err := r.connect(r.deadline(until)); err != nil {
 		return nil, err
 	}
 	var b *block
 	err := r.memory.await(r.src, r.deadline(until), func() bool {
+		if r.stream.onDisk(r.cursor.next) {
+			return true
+		}
 		b = r.stream.pinBlock(r.replica, r.cursor.next, immediately)
 		if b != nil && b.data == nil {
 			r.stream.noteWait(r.replica)
 		}
 		return b != nil
 	})
-	if err != nil {
+	if err != nil || b == nil {
 		return nil, err
 	}
 	var timeout <-chan time.Time

@@ -139,7 +139,7 @@ func ShortCommit(commit string) string {
 	return commit
 }
 
-// CrashSystem returns a text such as "Windows NT 10.0.19045 amd64".
+// CrashSystem returns a text such as "Windows NT 10.0.19045 x64".
 func CrashSystem(s api.SystemInfo) string {
 	if s.CPU == "amd64" { // Breakpad's name, which JSON keeps
 		s.CPU = "x64"

@@ -40,7 +40,10 @@ func servePassThrough(backing, at string, orders io.Reader, answers io.Writer) e
 	second := time.Second
 	server, err := fs.Mount(at, root, &fs.Options{
 		EntryTimeout: &second, AttrTimeout: &second,
-		MountOptions: fuse.MountOptions{FsName: backing, Name: "symkeep-rig", DirectMount: true, MaxBackground: 64},
+		MountOptions: fuse.MountOptions{
+			FsName: backing, Name: "symkeep-rig", DirectMount: true, MaxBackground: 64,
+			ExplicitDataCacheControl: true, // see openFlags
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("mount %s: %w", at, err)
@@ -161,6 +164,15 @@ func (w *ward) read(path string) syscall.Errno {
 	return 0
 }
 
+// openFlags keeps a file's cached pages, unless reads have to fail. By default, FUSE drops them at each open and each change of the
+// modification time. During a write, a reader could then cache the old bytes again, and bbolt would see a corrupt database.
+func (w *ward) openFlags(path string) uint32 {
+	if w.read(path) != 0 {
+		return 0
+	}
+	return fuse.FOPEN_KEEP_CACHE
+}
+
 // A sickNode is a file or directory of a ward.
 type sickNode struct {
 	*fs.LoopbackNode
@@ -182,7 +194,7 @@ func (n *sickNode) Open(ctx context.Context, flags uint32) (fs.FileHandle, uint3
 	if errno != 0 {
 		return nil, 0, errno
 	}
-	return &sickFile{fh.(*fs.LoopbackFile), n.ward, n.below}, 0, 0
+	return &sickFile{fh.(*fs.LoopbackFile), n.ward, n.below}, n.ward.openFlags(n.below()), 0
 }
 
 // Create makes and opens a file whose operations the ward sees.

@@ -29,7 +29,8 @@ func NewClient(d Dialer) *Client {
 		DialContext: func(ctx context.Context, _, pool string) (net.Conn, error) {
 			conn, err := paced.dial(ctx, addrOfPool(pool))
 			if err == nil {
-				resetOnClose(conn)
+				resetOnClose(withoutTLS(conn))
+				limitAckWait(withoutTLS(conn))
 			}
 			return conn, err
 		},
@@ -63,12 +64,17 @@ func post[Answer any](ctx context.Context, member *api.Endpoint, path string, re
 	return out, err
 }
 
+// withoutTLS returns the connection below TLS, or conn itself if it is not encrypted.
+func withoutTLS(conn net.Conn) net.Conn {
+	if secured, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return secured.NetConn()
+	}
+	return conn
+}
+
 // resetOnClose makes Close discard unsent bytes. Otherwise the kernel could deliver a command after the caller has cancelled
 // and retried it, and a late delete would undo an undelete.
 func resetOnClose(conn net.Conn) {
-	if secured, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = secured.NetConn()
-	}
 	if tcp, ok := conn.(interface{ SetLinger(seconds int) error }); ok {
 		_ = tcp.SetLinger(0)
 	}

@@ -81,7 +81,7 @@ func testCheckHealthy(t *testing.T, nodes []*testNode) {
 		if c.Level != api.CheckOK && c.Check != "fsync" && c.Check != "disk" && c.Check != "mail" { // the first two depend on the machine, and nobody gets mail
 			t.Errorf("check of a healthy cluster: %+v", c)
 		}
-		if c.Check == "ports" && c.Found != "all responding members can reach each other, 18 connections checked" {
+		if c.Check == "ports" && c.Found != "all responding nodes can reach each other, 18 connections checked" {
 			t.Errorf("check of ports = %+v, want three ways from each of three nodes to two others", c)
 		}
 	}
@@ -431,7 +431,7 @@ func testDeadMember(t *testing.T, nodes []*testNode) {
 	}
 	awaitHealthy(t, leader, n)
 	r, err = n.c.Check(ctx)
-	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 replicas, but only 2 members can store them") {
+	if got := fmt.Sprint(results(r, "quorum"), results(r, "layout")); err != nil || !strings.Contains(got, "2 voters tolerate no more failures than 1") || !strings.Contains(got, "each blob should have 3 replicas, but only 2 nodes can store them") {
 		t.Errorf("check of two nodes = %s, %v, want the even voters and the copies", got, err)
 	}
 }

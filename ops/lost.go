@@ -140,7 +140,7 @@ func lostRows(files []api.ResultFile) (rows [][]string) {
 		rows = append(rows, []string{"lost file", fmt.Sprintf("and %d more (use --json to list them)", lost-lostNamed)})
 	}
 	if lost > 0 {
-		rows = append(rows, []string{"to do", "no running node has a copy of the lost files: start the nodes that have one, or push the files again"})
+		rows = append(rows, []string{"to do", "no running node has a replica of the lost files: start the nodes that have one, or push the files again"})
 	}
 	return rows
 }

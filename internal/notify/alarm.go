@@ -15,17 +15,17 @@ const AlarmNotifyRefused catalog.AlarmCode = "notify-refused"
 // A code that a later build made is mailed without.
 var advice = map[catalog.AlarmCode][]string{
 	catalog.AlarmDiverged: {
-		"The members' catalogs differ, or one of them is corrupt.",
+		"The nodes' catalogs differ, or one of them is corrupt.",
 		"If this node has stopped, the other nodes still serve correct files. Save its data",
 		"directory for analysis, then start the node with an empty data directory, --join and",
 		"the same --name.",
 		"If this node is still running, do not empty any data directory. Save a copy of every",
-		"member's data directory, and follow the advice in the alarm.",
+		"node's data directory, and follow the advice in the alarm.",
 	},
 	catalog.AlarmBitRot: {
 		"The node has quarantined the corrupt replicas and is fetching them again from other",
-		"members. The alarm clears once they are all replaced. If it does not clear, no other",
-		"member has a replica of one of the files. To see what is lost, run:",
+		"nodes. The alarm clears once they are all replaced. If it does not clear, no other",
+		"node has a replica of one of the files. To see what is lost, run:",
 		"  symkeep cluster check --server URL",
 		"An occasional corrupt replica is normal, but check the disk's SMART data and the",
 		"kernel log.",

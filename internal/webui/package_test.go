@@ -148,7 +148,7 @@ func TestPackagePages(t *testing.T) {
 		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "2.0 MiB", "Downloads and misses", "3 missing symbols"},
 		"/ui/usage": {"Deduplication saves 4.0 MiB", "compression saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 did not respond"},
 		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "selected>failed", "before=" + string(pageID), "Next page"},
-		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "/ui/modules/a%20b.pdb", "Validate again"},
+		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "/ui/modules/a%20b.pdb", "Retry validation"},
 		"/ui/packages?label=commit%3Dab*":                        {`name="label" value="commit=ab*"`, "<time datetime=", ">just now<", `<datalist id="products"><option value="&#34;`},
 		"/ui/modules/a%20b.pdb":                                  {"ABC1", "/ui/packages/" + string(pageID)},
 		"/ui/modules/a":                                          {"/ui/modules/a%20b.pdb"},

@@ -64,12 +64,12 @@ func TestPinOnReleasePage(t *testing.T) {
 func TestAcceptOnPackagePage(t *testing.T) {
 	const page, row = "/ui/packages/" + string(pageID), "GET /api/v1/packages/" + string(pageID)
 	f := newFakeAPI(catalog.RolePusher, catalog.StateFailed)
-	wantPage(t, f.visit("GET", page), 200, "!Accept and validate", "!A later push")
+	wantPage(t, f.visit("GET", page), 200, "!Accept and retry validation", "!A later push")
 
 	noLines := []catalog.Finding{catalog.NewFinding("GEN-NOLINES", catalog.Error, "no line information")}
 	f.answers[row+"/files"] = api.FilesPage{Files: []catalog.File{{Path: "bin/pay.dll", Findings: noLines}, {Path: "bin/zip.dll", Findings: noLines}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
-	wantPage(t, f.visit("GET", page), 200, `value="pay.dll"`, `value="zip.dll"`, "Accept and validate")
+	wantPage(t, f.visit("GET", page), 200, `value="pay.dll"`, `value="zip.dll"`, "Accept and retry validation")
 	wantPage(t, f.submit(page+"/accept", "product=shop"), 400, "Select the files")
 	wantPage(t, f.submit(page+"/accept", "product=shop&file=pay.dll&file=zip.dll"), 200, "Accepted the gaps of 2 files")
 	asked := strings.Join(f.asked, "\n")

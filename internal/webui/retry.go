@@ -34,7 +34,7 @@ func (u *UI) planRetry(r request) (*Page, error) {
 	t := packageTable(r, packages)
 	t.Empty = "There are no packages to validate again."
 	plan := retryPlan{Packages: len(packages), Old: old, More: more, Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
-	return &Page{Title: "Validate again", Template: "retry", Tables: []*Table{t}, Content: plan}, nil
+	return &Page{Title: "Retry validation", Template: "retry", Tables: []*Table{t}, Content: plan}, nil
 }
 
 // failedPackages returns the failed packages that match the filters, oldest first. It omits packages that the

@@ -102,7 +102,7 @@ func TestFindAnswers(t *testing.T) {
 	s.Apply(raftfsm.UndeletePackage{Package: committed})
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{2, 1}}})
 	s.Apply(raftfsm.DropHolders{Node: "away", Digests: []catalog.Digest{{2, 1}}})
-	s.want(pathTo(k), api.AnswerLost, "no member has a replica", "push the same files again")
+	s.want(pathTo(k), api.AnswerLost, "no node has a replica", "push the same files again")
 }
 
 // TestFindPurged expects that a deleted package is found until its rows are removed.
@@ -311,7 +311,7 @@ func TestFindUnreachable(t *testing.T) {
 	k := pdbKey("app.pdb", 1)
 	s.CommitGood("app.pdb", k)
 	s.Apply(raftfsm.DropHolders{Node: "self", Digests: []catalog.Digest{{1, 1}}})
-	got := s.want(pathTo(k), api.AnswerUnreachable, "no member with a replica is responding: away", "start one of these members")
+	got := s.want(pathTo(k), api.AnswerUnreachable, "no node with a replica is responding: away", "start one of these nodes")
 	if f := got.Found[0]; f.Served || !f.Unreachable || !slices.Equal(f.Holders, []string{"away"}) {
 		t.Errorf("found = %+v, want it unreachable on away", f)
 	}

@@ -70,9 +70,9 @@ func (q *question) reason(f *finder) string {
 	case api.AnswerServed:
 		return fmt.Sprintf("served from %s, on %s%s", where, strings.Join(found.Holders, ", "), qualityText(found.Quality))
 	case api.AnswerUnreachable:
-		return fmt.Sprintf("temporarily unavailable: it is in %s, but no member with a replica is responding: %s", where, strings.Join(found.Holders, ", "))
+		return fmt.Sprintf("temporarily unavailable: it is in %s, but no node with a replica is responding: %s", where, strings.Join(found.Holders, ", "))
 	case api.AnswerLost:
-		return fmt.Sprintf("lost: it is in %s, but no member has a replica", where)
+		return fmt.Sprintf("lost: it is in %s, but no node has a replica", where)
 	case api.AnswerPartial:
 		if q.lacking != nil {
 			return fmt.Sprintf("the file in %s, needs %s, which is not available: %s", where, q.lacking.out.Query, q.lacking.out.Text)
@@ -153,11 +153,11 @@ func (q *question) advice(f *finder) string {
 	}
 	switch q.out.Answer {
 	case api.AnswerUnreachable:
-		return "start one of these members, or push the same files again"
+		return "start one of these nodes, or push the same files again"
 	case api.AnswerInterrupted:
 		return "run the same push again; it uploads only the missing files"
 	case api.AnswerLost:
-		return "start the members that had a replica, or push the same files again"
+		return "start the nodes that had a replica, or push the same files again"
 	case api.AnswerPartial:
 		if q.lacking != nil {
 			return q.lacking.out.Next

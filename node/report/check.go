@@ -146,11 +146,11 @@ func (in *inspection) members(l *checklist) string {
 			do = "start it, or check the network if it is already running; if it is permanently lost, remove it once the cluster has a leader again"
 		}
 		if in.isReachable(v.member.ID) {
-			do = "the node is running, so allow the other members to reach its peer port; see the ports check"
+			do = "the node is running, so allow the other nodes to reach its peer port; see the ports check"
 		}
 		l.add(api.CheckError, v.member.Name, do, "%s and not responding", v.state)
 	}
-	return fmt.Sprintf("%d of %d members are responding", len(in.views), len(in.views))
+	return fmt.Sprintf("%d of %d nodes are responding", len(in.views), len(in.views))
 }
 
 // isReachable reports whether any member reaches a member at any of its ports.
@@ -214,7 +214,7 @@ func (in *inspection) storage(l *checklist) string {
 	if text := s.shortage(); text != "" && in.status.Leader != "" {
 		l.add(api.CheckError, "", storageAdvice, "%s", text)
 	}
-	return fmt.Sprintf("%s can store pushed files, and a push needs %d", render.Count(len(s.can), "member"), s.need)
+	return fmt.Sprintf("%s can store pushed files, and a push needs %d", render.Count(len(s.can), "node"), s.need)
 }
 
 func (in *inspection) clocks(l *checklist) string {
@@ -291,12 +291,12 @@ func (in *inspection) ports(l *checklist) string {
 		}
 	}
 	if in.isSingleServer() {
-		return "there is no other member to reach"
+		return "there is no other node to reach"
 	}
 	if connections == 0 {
-		return "no connections to check, because no other member is responding; if others are running, query them with --server"
+		return "no connections to check, because no other node is responding; if others are running, query them with --server"
 	}
-	return fmt.Sprintf("all responding members can reach each other, %d connections checked", connections)
+	return fmt.Sprintf("all responding nodes can reach each other, %d connections checked", connections)
 }
 
 func (in *inspection) versions(l *checklist) string {
@@ -317,12 +317,12 @@ func (in *inspection) versions(l *checklist) string {
 	known := slices.Sorted(maps.Keys(levels))
 	switch {
 	case len(known) > 1:
-		l.add(api.CheckWarning, "", "finish the upgrade, then run `symkeep cluster feature raise`", "the highest supported feature level on %s is %d, but other members support up to %d",
+		l.add(api.CheckWarning, "", "finish the upgrade, then run `symkeep cluster feature raise`", "the highest supported feature level on %s is %d, but other nodes support up to %d",
 			strings.Join(levels[known[0]], ", "), known[0], known[len(known)-1])
 	case len(known) == 1 && known[0] > in.status.Feature:
-		l.add(api.CheckWarning, "", "run `symkeep cluster feature raise` when you are sure that you will not downgrade", "all members support feature level %d, but the cluster uses %d", known[0], in.status.Feature)
+		l.add(api.CheckWarning, "", "run `symkeep cluster feature raise` when you are sure that you will not downgrade", "all nodes support feature level %d, but the cluster uses %d", known[0], in.status.Feature)
 	}
-	return fmt.Sprintf("all members run version %s at feature level %d", strings.Join(slices.Sorted(maps.Keys(versions)), ", "), in.status.Feature)
+	return fmt.Sprintf("all nodes run version %s at feature level %d", strings.Join(slices.Sorted(maps.Keys(versions)), ", "), in.status.Feature)
 }
 
 func (in *inspection) disks(l *checklist) string {
@@ -386,7 +386,7 @@ func (in *inspection) layouts(l *checklist) string {
 	nodes := in.layout.Nodes
 	if replicas := in.settings.Replicas; replicas > len(nodes) && !in.isSingleServer() {
 		do := fmt.Sprintf("add more nodes, or lower the number of replicas with `symkeep cluster layout plan --replicas %d`", max(len(nodes), 1))
-		l.add(api.CheckWarning, "", do, "each blob should have %d replicas, but only %s can store them", replicas, render.Count(len(nodes), "member"))
+		l.add(api.CheckWarning, "", do, "each blob should have %d replicas, but only %s can store them", replicas, render.Count(len(nodes), "node"))
 	}
 	zones, named := map[string]bool{}, false
 	lightest, heaviest := catalog.MaxWeight, 0
@@ -395,10 +395,10 @@ func (in *inspection) layouts(l *checklist) string {
 		lightest, heaviest = min(lightest, m.Weight), max(heaviest, m.Weight)
 	}
 	if want := min(in.settings.Replicas, len(nodes)); named && len(zones) < want {
-		l.add(api.CheckWarning, "", "add nodes in more zones", "members span only %d zones, so some of a blob's %d replicas share a zone", len(zones), want)
+		l.add(api.CheckWarning, "", "add nodes in more zones", "nodes span only %d zones, so some of a blob's %d replicas share a zone", len(zones), want)
 	}
 	if len(nodes) > 1 && heaviest > weightsFar*lightest {
-		l.add(api.CheckWarning, "", "check `symkeep cluster layout show`, because members with a large weight fill up first", "weights range from %d to %d", lightest, heaviest)
+		l.add(api.CheckWarning, "", "check `symkeep cluster layout show`, because nodes with a large weight fill up first", "weights range from %d to %d", lightest, heaviest)
 	}
 	if in.status.Moving > 0 {
 		var behind []string
@@ -409,7 +409,7 @@ func (in *inspection) layouts(l *checklist) string {
 		}
 		l.add(api.CheckWarning, "", in.copyAdvice(in.status.Nodes...), "%d previous layouts remain in use until replication finishes on %s for layout %d", in.status.Moving, strings.Join(behind, ", "), in.layout.Version)
 	}
-	return fmt.Sprintf("%s on %s in %s, layout %d", render.Count(min(in.settings.Replicas, len(nodes)), "replica"), render.Count(len(nodes), "member"), render.Count(len(zones), "zone"), in.layout.Version)
+	return fmt.Sprintf("%s on %s in %s, layout %d", render.Count(min(in.settings.Replicas, len(nodes)), "replica"), render.Count(len(nodes), "node"), render.Count(len(zones), "zone"), in.layout.Version)
 }
 
 func (in *inspection) copies(l *checklist) string {
@@ -423,11 +423,11 @@ func (in *inspection) copies(l *checklist) string {
 	wanted := min(in.settings.Replicas, len(in.layout.Nodes))
 	switch {
 	case st.Lost > 0:
-		l.add(api.CheckError, "", "start the members that store them, or push the affected packages again (see `symkeep package list --lost`)", "%d of %d blobs have no replica on a running member", st.Lost, st.Blobs)
+		l.add(api.CheckError, "", "start the nodes that store them, or push the affected packages again (see `symkeep package list --lost`)", "%d of %d blobs have no replica on a running node", st.Lost, st.Blobs)
 	case st.Bucket != nil && st.Bucket.OnlyCopies > st.Bucket.ColdBlobs:
 		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "the nodes still have to fetch %d blobs from the bucket", st.Bucket.OnlyCopies-st.Bucket.ColdBlobs)
 	case in.anyBlob && in.fewest == 0:
-		l.add(api.CheckError, "", "start the members that stored them, or push their packages again", "some blobs have no replicas")
+		l.add(api.CheckError, "", "start the nodes that stored them, or push their packages again", "some blobs have no replicas")
 	case in.anyBlob && in.fewest < 2 && wanted > 1:
 		l.add(api.CheckError, "", "do not stop any node until they are replicated; "+in.copyAdvice(st.Nodes...), "some blobs have only one replica, and %d have fewer than %d replicas", st.Under, wanted)
 	case st.Under > 0:
@@ -463,7 +463,7 @@ func (in *inspection) catalogs(l *checklist) string {
 	if len(answers) == 1 {
 		return "there is no other catalog to compare with"
 	}
-	return fmt.Sprintf("no differences found between the catalogs of %d members", len(answers))
+	return fmt.Sprintf("no differences found between the catalogs of %d nodes", len(answers))
 }
 
 func (in *inspection) mails(l *checklist) string {

@@ -35,5 +35,5 @@ func (in *inspection) joinAddresses(l *checklist) string {
 			l.add(api.CheckError, v.member.Name, advice, "its join address %s belongs to another cluster, %s", seed, foreign[seed])
 		}
 	}
-	return "no member has found another cluster at its join addresses"
+	return "no node has found another cluster at its join addresses"
 }

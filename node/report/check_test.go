@@ -65,11 +65,11 @@ func TestCheck(t *testing.T) {
 		}, "ports warning n-b: --peer-addr"},
 		{"waiting for the expected nodes", func(in *inspection) { in.founding = errors.New("5 nodes") }, "members error : 5 nodes"},
 		{"versions", func(in *inspection) { in.views[1].status.Version = "1.1" }, "versions warning : 1.0 on n-a, n-c; 1.1 on n-b"},
-		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : feature level on n-b is 1, but other members support up to 2"},
-		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all members support feature level 2, but the cluster uses 1"},
+		{"levels", func(in *inspection) { in.views[1].status.Feature = 1; in.status.Feature = 1 }, "versions warning : feature level on n-b is 1, but other nodes support up to 2"},
+		{"raise", func(in *inspection) { in.status.Feature = 1 }, "versions warning : all nodes support feature level 2, but the cluster uses 1"},
 		{"disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "warn", Share: 0.83} }, "disk warning n-a: 83% full"},
 		{"full disk", func(in *inspection) { in.views[0].status.Disk = api.DiskStatus{Level: "read-only", Share: 0.98} }, "disk error n-a: rejects pushes"},
-		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 replicas, but only 3 members can store them"},
+		{"replicas", func(in *inspection) { in.settings.Replicas = 5 }, "layout warning : each blob should have 5 replicas, but only 3 nodes can store them"},
 		{"weights", func(in *inspection) { in.layout.Nodes[1].Weight = 5 }, "layout warning : weights range from 5 to 100"},
 		{"zones", func(in *inspection) {
 			in.layout.Nodes[0].Zone, in.layout.Nodes[1].Zone, in.layout.Nodes[2].Zone = "x", "x", "y"
@@ -215,7 +215,7 @@ func TestCheckCutOff(t *testing.T) {
 		}
 	}
 	for _, c := range in.report().Checks {
-		if c.Check == "ports" && !strings.Contains(c.Found, "no other member is responding") {
+		if c.Check == "ports" && !strings.Contains(c.Found, "no other node is responding") {
 			t.Errorf("ports = %q, want that nobody could be tried", c.Found)
 		}
 	}

@@ -67,7 +67,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	under, most := r.fsm.UnderReplicated(want, deleted)
 	switch st.Under = most; { // use the higher number, because an operator who reads zero may stop the next node
 	case most > under:
-		add("up to %d of %d blobs have fewer than %d replicas: a member was removed, and replicas are being recounted", most, st.Blobs, want)
+		add("up to %d of %d blobs have fewer than %d replicas: a node was removed, and replicas are being recounted", most, st.Blobs, want)
 	case under > 0:
 		add("%d of %d blobs have fewer than %d replicas", under, st.Blobs, want)
 	}

@@ -107,7 +107,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 	}) {
 		if a.Err != nil {
 			unasked[a.Member.Name] = a.Err.Error()
-			errs = append(errs, fmt.Errorf("cannot start the scrub on member %s: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
+			errs = append(errs, fmt.Errorf("cannot start the scrub on node %s: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
 		}
 	}
 	if len(errs) == len(told) {

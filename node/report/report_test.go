@@ -271,7 +271,7 @@ func TestHealthAfterRemoval(t *testing.T) {
 	judge(0, "")
 	c.Apply(raftfsm.RemoveMember{ID: "away"})
 	c.Apply(raftfsm.PutMember{Member: catalog.Member{ID: "new", Name: "new", PeerAddr: clustertest.UnusedAddr(t), HTTPAddr: "a:1", GossipAddr: "a:2"}})
-	judge(1, "up to 1 of 1 blobs have fewer than 2 replicas: a member was removed")
+	judge(1, "up to 1 of 1 blobs have fewer than 2 replicas: a node was removed")
 	c.Apply(raftfsm.Sweep{Limit: 100})
 	judge(1, "1 of 1 blobs have fewer than 2 replicas")
 }

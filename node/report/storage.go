@@ -52,16 +52,16 @@ func (s *storage) shortage() string {
 	if s.spare() >= 0 {
 		return ""
 	}
-	able := "no member"
+	able := "no node"
 	if len(s.can) > 0 {
 		able = "only " + strings.Join(s.can, " and ")
 	}
-	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %d members, but %s can store them, because %s",
+	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %d nodes, but %s can store them, because %s",
 		s.need, able, strings.Join(s.cannot, ", and "))
 }
 
 // storageAdvice says what to do about a shortage.
-const storageAdvice = "start the members that are down (or remove them if they are permanently lost), free or add disk space, or add a node"
+const storageAdvice = "start the nodes that are down (or remove them if they are permanently lost), free or add disk space, or add a node"
 
 const (
 	storagePatience = 3 * time.Second // for all members to answer

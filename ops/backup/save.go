@@ -138,7 +138,7 @@ func writeSaved(w io.Writer, out result, dir string) error {
 	}
 	_, err := fmt.Fprintf(w, "%s: %s copied (%s), %d already there\n", dir, render.Count(out.Fetched, "blob"), render.Size(out.FetchedBytes), out.There)
 	if out.Gone > 0 {
-		fmt.Fprintf(w, "%s cannot be saved because no node has a copy anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
+		fmt.Fprintf(w, "%s cannot be saved because no node has a replica anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
 	}
 	return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the bucket, for cold files) are reachable, and run the command again"))
 }

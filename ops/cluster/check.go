@@ -18,7 +18,7 @@ func checkCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "diagnose configuration and health problems on all nodes",
-		Long: "Diagnose problems in the cluster. Every member checks quorum, clock skew, disk space and speed,\n" +
+		Long: "Diagnose problems in the cluster. Every node checks quorum, clock skew, disk space and speed,\n" +
 			"network connections, versions, the replica layout and catalog consistency. The command also warns\n" +
 			"if alarms have no recipients or there is no recent backup.\n\n" +
 			"The exit status is 1 if a check reports an error. Warnings do not affect it.",

@@ -19,8 +19,8 @@ func drainCommand(env ops.Env) *cobra.Command {
 	var undo, wait bool
 	c := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "move a member's replicas to other members before removing it",
-		Long: "Prepare a member for removal by moving its replicas to the other members. It keeps serving\n" +
+		Short: "move a node's replicas to other nodes before removing it",
+		Long: "Prepare a node for removal by moving its replicas to the other nodes. It keeps serving\n" +
 			"requests until you remove it.\n\n" +
 			"Use --wait to follow the progress. Interrupting the command does not stop the drain; to cancel\n" +
 			"it, run `symkeep cluster undrain`.",
@@ -39,7 +39,7 @@ func drainCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), 0)
 	ops.AcceptYes(c.Flags())
-	c.Flags().BoolVar(&wait, "wait", false, "show progress until the member can be removed")
+	c.Flags().BoolVar(&wait, "wait", false, "show progress until the node can be removed")
 	c.Flags().BoolVar(&undo, "undo", false, "cancel the drain, like undrain")
 	c.Flags().Lookup("undo").Hidden = true
 	return c
@@ -49,7 +49,7 @@ func undrainCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "undrain NODE",
-		Short:   "stop draining a member",
+		Short:   "stop draining a node",
 		Example: "  symkeep cluster undrain n3",
 		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -96,8 +96,8 @@ func (r *remote) drain(ctx context.Context, env ops.Env, node string, wait bool,
 func (r *remote) planDrain(ctx context.Context, env ops.Env, n api.NodeStatus) {
 	p, err := r.planLayout(ctx, api.LayoutRequest{Drain: []string{string(n.ID)}})
 	if err == nil {
-		env.PrintPlan(fmt.Sprintf("drain %s: other members will make %s (%s); it keeps serving requests until you remove it",
-			n.Name, render.Count(p.MoveBlobs, "copy"), render.Size(p.MoveBytes)))
+		env.PrintPlan(fmt.Sprintf("drain %s: other nodes will make %s (%s); it keeps serving requests until you remove it",
+			n.Name, render.Count(p.MoveBlobs, "replica"), render.Size(p.MoveBytes)))
 	}
 }
 
@@ -159,7 +159,7 @@ func (d *drainProgress) print(env ops.Env, json bool) error {
 	if d.Finished {
 		w = env.Stdout
 	} else if d.Rate > 0 {
-		text += fmt.Sprintf("; %.1f copies per second, about %s left", d.Rate, spanMS(max(d.ETA, 1000)))
+		text += fmt.Sprintf("; %.1f replicas per second, about %s left", d.Rate, spanMS(max(d.ETA, 1000)))
 	}
 	_, err := fmt.Fprintln(w, render.CleanLine(text))
 	return err
@@ -169,5 +169,5 @@ func drainText(name string, d api.DrainProgress) string {
 	if d.Finished {
 		return fmt.Sprintf("%s is drained and can be removed: run `symkeep cluster remove %s --yes`, then stop the node", name, name)
 	}
-	return fmt.Sprintf("%s is draining: it stores %s (%s), of which %d still need to be moved", name, render.Count(d.Blobs, "copy"), render.Size(d.Bytes), d.Needed)
+	return fmt.Sprintf("%s is draining: it stores %s (%s), of which %d still need to be moved", name, render.Count(d.Blobs, "replica"), render.Size(d.Bytes), d.Needed)
 }

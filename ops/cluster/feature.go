@@ -18,8 +18,8 @@ func featureCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "feature",
-		Short: "show the cluster's feature level and the level that each member supports",
-		Long: "Show the cluster's feature level, which controls the features that members may use in the shared\n" +
+		Short: "show the cluster's feature level and the level that each node supports",
+		Long: "Show the cluster's feature level, which controls the features that nodes may use in the shared\n" +
 			"catalog. It lets old and new versions run together during a rolling upgrade. Upgrading never\n" +
 			"changes the level, so run `symkeep cluster feature raise` afterwards to enable new features.",
 		Example: "  symkeep cluster feature",
@@ -38,7 +38,7 @@ func featureRaise(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "raise",
 		Short: "enable new features after upgrading all nodes",
-		Long: "Enable new features by raising the feature level by one, or to --level. Every member must support\n" +
+		Long: "Enable new features by raising the feature level by one, or to --level. Every node must support\n" +
 			"the new level.\n\n" +
 			"This cannot be undone. Versions that do not support the new level can no longer join the cluster.\n" +
 			"They also cannot save, verify, prune or restore its backups, so first upgrade the CLI on every\n" +
@@ -84,7 +84,7 @@ func writeFeature(w io.Writer, st api.FeatureStatus) error {
 	}
 	text := fmt.Sprintf("level %d is in use", st.Level)
 	if st.Highest > st.Level {
-		text += fmt.Sprintf("; every member supports level %d: run `symkeep cluster feature raise` to go up one level", st.Highest)
+		text += fmt.Sprintf("; every node supports level %d: run `symkeep cluster feature raise` to go up one level", st.Highest)
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", text)
 	return err

@@ -12,14 +12,14 @@ import (
 )
 
 func layoutCommand(env ops.Env) *cobra.Command {
-	return ops.Group("layout", "manage how replicas are distributed across members", layoutShow(env), layoutPlan(env), layoutApply(env))
+	return ops.Group("layout", "manage how replicas are distributed across nodes", layoutShow(env), layoutPlan(env), layoutApply(env))
 }
 
 func layoutShow(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "show",
-		Short:   "show each member's weight and share of the replicas",
+		Short:   "show each node's weight and share of the replicas",
 		Example: "  symkeep cluster layout show",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -40,10 +40,10 @@ func layoutPlan(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "preview how much data a layout change would move",
-		Long: "Do a dry run of a layout change. The output shows each member's share before and after, and how\n" +
-			"much data would move. You can also simulate adding, draining or removing members.\n\n" +
-			"To change weights or the replica count, use `symkeep cluster layout apply`. To change members,\n" +
-			"use `symkeep cluster join`, `drain` or `remove`.",
+		Long: "Do a dry run of a layout change. The output shows each node's share before and after, and how\n" +
+			"much data would move. You can also simulate adding, draining or removing nodes.\n\n" +
+			"To change weights or the replica count, use `symkeep cluster layout apply`. To add or remove\n" +
+			"nodes, use `symkeep cluster join`, `drain` or `remove`.",
 		Example: "  symkeep cluster layout plan --weight n3=200\n" +
 			"  symkeep cluster layout plan --drain n1 --add n4:rack-b:150\n" +
 			"  symkeep cluster layout plan --replicas 2",
@@ -86,7 +86,7 @@ func layoutApply(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply",
 		Short: "change weights or the number of replicas",
-		Long: "Rebalance the cluster by changing member weights or the number of replicas. Without --yes, the\n" +
+		Long: "Rebalance the cluster by changing node weights or the number of replicas. Without --yes, the\n" +
 			"command only shows the plan. Use --base to make sure that the layout has not changed since you\n" +
 			"reviewed the plan.",
 		Example: "  symkeep cluster layout apply --weight n3=200\n" +

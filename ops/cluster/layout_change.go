@@ -19,7 +19,7 @@ type layoutChange struct {
 }
 
 func (ch *layoutChange) flags(f *pflag.FlagSet) {
-	f.StringSliceVar(&ch.weights, "weight", nil, fmt.Sprintf("set a member's relative share as `NODE=WEIGHT`, from 1 to %d (new members start at %d); may be repeated", catalog.MaxWeight, catalog.DefaultWeight))
+	f.StringSliceVar(&ch.weights, "weight", nil, fmt.Sprintf("set a node's relative share as `NODE=WEIGHT`, from 1 to %d (new nodes start at %d); may be repeated", catalog.MaxWeight, catalog.DefaultWeight))
 	f.IntVar(&ch.replicas, "replicas", 0, "number of replicas to keep of each blob, from 1 to 16 (default: unchanged)")
 }
 
@@ -69,7 +69,7 @@ func weight(s string) (int, bool) {
 // next says how to apply a plan.
 func (ch *layoutChange) next(base uint64) string {
 	if len(ch.drain)+len(ch.remove)+len(ch.add) > 0 {
-		return "to change members, use `symkeep cluster join`, `drain` or `remove`"
+		return "to add or remove nodes, use `symkeep cluster join`, `drain` or `remove`"
 	}
 	args := ""
 	for _, w := range ch.weights {

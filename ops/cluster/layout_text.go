@@ -32,7 +32,7 @@ func writeLayout(w io.Writer, p api.LayoutPlan) error {
 		for _, v := range p.Kept {
 			kept = append(kept, strconv.FormatUint(v, 10))
 		}
-		text += "; members are still moving copies from layout " + strings.Join(kept, ", ")
+		text += "; nodes are still moving replicas from layout " + strings.Join(kept, ", ")
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", text)
 	return err
@@ -48,9 +48,9 @@ func writePlan(w io.Writer, p api.LayoutPlan) error {
 		return err
 	}
 	text := fmt.Sprintf("current layout %d; with %s: %s (%s) to move, the minimum for these shares is %s; %d of %d partitions change owners",
-		p.Base, render.Count(p.Replicas, "replica"), render.Count(p.MoveBlobs, "copy"), render.Size(p.MoveBytes), render.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
+		p.Base, render.Count(p.Replicas, "replica"), render.Count(p.MoveBlobs, "replica"), render.Size(p.MoveBytes), render.Size(p.LeastBytes), p.Partitions, catalog.Partitions)
 	if p.LostBlobs > 0 {
-		text += fmt.Sprintf("; LOST: %s, because no other member has a copy", render.Count(p.LostBlobs, "blob"))
+		text += fmt.Sprintf("; LOST: %s, because no other node has a replica", render.Count(p.LostBlobs, "blob"))
 	}
 	fmt.Fprintln(w)
 	return render.Wrap(w, "", text)

@@ -74,7 +74,7 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 	case err != nil:
 		lines = append(lines, fmt.Sprintf("cannot determine how much data must be copied first: %v", err))
 	case move.MoveBlobs > 0:
-		lines = append(lines, fmt.Sprintf("it will be drained first: other members will make %s (%s)", render.Count(move.MoveBlobs, "copy"), render.Size(move.MoveBytes)))
+		lines = append(lines, fmt.Sprintf("it will be drained first: other nodes will make %s (%s)", render.Count(move.MoveBlobs, "replica"), render.Size(move.MoveBytes)))
 	}
 	env.PrintPlan(append(lines, votesText(v, n), "it can only rejoin with an empty data directory",
 		"before the change, the cluster is "+summary(v.ClusterStatus))...)

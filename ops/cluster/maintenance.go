@@ -14,11 +14,11 @@ import (
 )
 
 func maintenanceCommand(env ops.Env) *cobra.Command {
-	c := ops.Group("maintenance", "prepare a member for planned downtime", maintenanceOn(env), maintenanceOff(env))
-	c.Long = "Put a member into maintenance mode before planned downtime, such as an upgrade or a hardware\n" +
-		"change. During maintenance, the cluster does not rebuild the member's replicas elsewhere, and\n" +
-		"prefers other members when transferring leadership.\n\n" +
-		"If the member is already the leader, it remains so until it stops or you run\n" +
+	c := ops.Group("maintenance", "prepare a node for planned downtime", maintenanceOn(env), maintenanceOff(env))
+	c.Long = "Put a node into maintenance mode before planned downtime, such as an upgrade or a hardware\n" +
+		"change. During maintenance, the cluster does not rebuild the node's replicas elsewhere, and\n" +
+		"prefers other nodes when transferring leadership.\n\n" +
+		"If the node is already the leader, it remains so until it stops or you run\n" +
 		"`symkeep cluster transfer-leader`."
 	return c
 }
@@ -30,7 +30,7 @@ func maintenanceOn(env ops.Env) *cobra.Command {
 	length := time.Hour
 	c := &cobra.Command{
 		Use:     "on NODE",
-		Short:   "put a member into maintenance mode",
+		Short:   "put a node into maintenance mode",
 		Example: "  symkeep cluster maintenance on n3 --for 30m",
 		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,7 +53,7 @@ func maintenanceOff(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "off NODE",
-		Short:   "take a member out of maintenance mode",
+		Short:   "take a node out of maintenance mode",
 		Example: "  symkeep cluster maintenance off n3",
 		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,7 +71,7 @@ func transferLeaderCommand(env ops.Env) *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:     "transfer-leader [NODE]",
-		Short:   "transfer leadership to another voting member",
+		Short:   "transfer leadership to another voting node",
 		Example: "  symkeep cluster transfer-leader\n  symkeep cluster transfer-leader n2",
 		Args:    ops.Args(0, 1, "at most one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -16,12 +16,12 @@ func removeCommand(env ops.Env) *cobra.Command {
 	var yes, force bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "remove a drained or permanently failed member",
-		Long: "Remove a member that has been drained or will not come back. NODE is its name or ID. Without\n" +
+		Short: "remove a drained or permanently failed node",
+		Long: "Remove a node that has been drained or will not come back. NODE is its name or ID. Without\n" +
 			"--yes, the command only shows the plan, including any data loss, the amount of data to copy and\n" +
 			"the number of remaining voters.\n\n" +
-			"You need --force to remove a running member that has not been drained, or a member that stores\n" +
-			"the only copy of a blob.",
+			"You need --force to remove a running node that has not been drained, or a node that stores\n" +
+			"the only replica of a blob.",
 		Example: "  symkeep cluster remove n3\n  symkeep cluster remove n3 --yes",
 		Args:    ops.Args(1, 1, "one node name or ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,7 +39,7 @@ func removeCommand(env ops.Env) *cobra.Command {
 	}
 	r.flags(c.Flags())
 	ops.YesFlag(c.Flags(), &yes)
-	c.Flags().BoolVar(&force, "force", false, "remove the member even if it is still running or data would be lost")
+	c.Flags().BoolVar(&force, "force", false, "remove the node even if it is still running or data would be lost")
 	return c
 }
 
@@ -83,10 +83,10 @@ func lossText(p api.LayoutPlan, err error) string {
 	case err != nil:
 		return fmt.Sprintf("cannot determine which blobs would be lost: %v", err)
 	case p.LostBlobs > 0:
-		return fmt.Sprintf("LOST: %s, because no other member has a copy; if you can still reach the node, drain it first; other members will make new copies (%s)",
+		return fmt.Sprintf("LOST: %s, because no other node has a replica; if you can still reach the node, drain it first; other nodes will make new replicas (%s)",
 			render.Count(p.LostBlobs, "blob"), render.Size(p.MoveBytes))
 	}
-	return fmt.Sprintf("nothing is lost, because all its blobs are also stored on other members; they will make new copies (%s)", render.Size(p.MoveBytes))
+	return fmt.Sprintf("nothing is lost, because all its blobs are also stored on other nodes; they will make new replicas (%s)", render.Size(p.MoveBytes))
 }
 
 // votesText says how many nodes vote after a member is gone. By then the leader has given votes to waiting nodes, or has

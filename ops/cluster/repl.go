@@ -21,7 +21,7 @@ import (
 func replCommand(env ops.Env) *cobra.Command {
 	c := ops.Group("repl", "manage replica repair and integrity checks",
 		replStatus(env),
-		replPause(env, "pause", "pause background repair; copies needed by a push or a debugger continue", true),
+		replPause(env, "pause", "pause background repair; replicas that a push or a debugger needs are still copied", true),
 		replPause(env, "resume", "resume background repair", false),
 		replSetRate(env),
 		replScrub(env))
@@ -91,7 +91,7 @@ func replSetRate(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set-rate",
 		Short: "set the rate limits for repair and scrubbing, and the repair delay",
-		Long: "Limit the load that repair and scrubbing put on each node, and set how long a member can be down\n" +
+		Long: "Limit the load that repair and scrubbing put on each node, and set how long a node can be down\n" +
 			"before its replicas are rebuilt elsewhere. The repair limit also applies to bucket uploads.\n\n" +
 			"These settings apply to the whole cluster. Those that you omit are left unchanged.",
 		Example: "  symkeep cluster repl set-rate --repair 50MiB --scrub 10MiB\n" +
@@ -121,7 +121,7 @@ func replSetRate(env ops.Env) *cobra.Command {
 	f := c.Flags()
 	f.Var(&repair, "repair", "limit repair to `BYTES` per second, such as 50MiB; 0 for no limit")
 	f.Var(&scrub, "scrub", "limit scrubbing to `BYTES` per second, such as 10MiB; 0 lets each node choose")
-	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("wait this long before rebuilding an unreachable member's replicas, such as 15m; 0 restores the default of %s", render.Duration(catalog.DefaultRepairDelay)))
+	f.DurationVar(&delay, "delay", 0, fmt.Sprintf("wait this long before rebuilding an unreachable node's replicas, such as 15m; 0 restores the default of %s", render.Duration(catalog.DefaultRepairDelay)))
 	return c
 }
 
@@ -164,7 +164,7 @@ func writeRepl(w io.Writer, resp api.ReplResponse) error {
 	if resp.Paused {
 		state = "repair is PAUSED"
 	}
-	fmt.Fprintf(b, "%s; repair rate %s, scrub rate %s; copies of a lost node are replaced after %s\n",
+	fmt.Fprintf(b, "%s; repair rate %s, scrub rate %s; replicas of a lost node are replaced after %s\n",
 		state, limit(resp.RepairRate, "unlimited"), limit(resp.ScrubRate, "chosen by each node"), delayText(resp.Delay))
 	_, err := io.WriteString(w, text.String())
 	return err

@@ -127,7 +127,7 @@ func unscrubbed(resp api.ReplResponse, old map[string]api.ScrubStatus, asked map
 		case n.Scrub.Asked:
 			why = append(why, fmt.Sprintf("%s has not started yet", n.Name))
 		case n.Scrub.Running || n.Scrub.FinishedMS == old[string(n.Node)].FinishedMS: // only equality counts, because clocks may be set back
-			why = append(why, fmt.Sprintf("%s has verified %d of %d copies", n.Name, n.Scrub.Done, n.Scrub.Total))
+			why = append(why, fmt.Sprintf("%s has verified %d of %d replicas", n.Name, n.Scrub.Done, n.Scrub.Total))
 		}
 	}
 	return why

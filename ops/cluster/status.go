@@ -174,7 +174,7 @@ func writeUnderWay(w io.Writer, n api.NodeStatus) {
 		render.Wrap(w, "", fmt.Sprintf("%s is still receiving its replicas, so it does not add to the cluster's fault tolerance yet", n.Name))
 	}
 	if n.Quarantined > 0 {
-		render.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, render.Count(n.Quarantined, "corrupt copy")))
+		render.Wrap(w, "", fmt.Sprintf("%s has %s in quarantine: see `symkeep cluster repl status`", n.Name, render.Count(n.Quarantined, "corrupt replica")))
 	}
 	if skew := max(n.Clock, -n.Clock); skew >= 2000 {
 		render.Wrap(w, "", fmt.Sprintf("the clock of %s is off by %s", n.Name, spanMS(n.Clock)))
@@ -200,7 +200,7 @@ func writeUpstreams(w io.Writer, all []upstream.State) {
 // unusual returns the lines of a status that are printed only if something differs from normal operation.
 func unusual(st api.ClusterStatus) (lines []string) {
 	if st.Moving > 0 {
-		lines = append(lines, fmt.Sprintf("members are still moving copies from %s", render.Count(st.Moving, "earlier layout")))
+		lines = append(lines, fmt.Sprintf("nodes are still moving replicas from %s", render.Count(st.Moving, "earlier layout")))
 	}
 	if st.Paused {
 		lines = append(lines, "repair is paused: run `symkeep cluster repl resume` to continue")

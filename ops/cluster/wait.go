@@ -44,9 +44,9 @@ func waitCommand(env ops.Env) *cobra.Command {
 	r.flags(c.Flags())
 	timeout.Add(c.Flags(), 5*time.Minute)
 	f := c.Flags()
-	f.BoolVar(&g.healthy, "healthy", false, "wait until every member has its final role and all blobs are fully replicated (the default condition)")
+	f.BoolVar(&g.healthy, "healthy", false, "wait until every node has its final role and all blobs are fully replicated (the default condition)")
 	f.BoolVar(&g.leader, "leader", false, "wait until there is a leader")
-	f.IntVar(&g.nodes, "nodes", 0, "wait until there are exactly `N` members and all of them are running")
+	f.IntVar(&g.nodes, "nodes", 0, "wait until there are exactly `N` nodes and all of them are running")
 	return c
 }
 
@@ -64,7 +64,7 @@ func (g goal) lacks(st api.ClusterStatus) []string {
 	}
 	if g.nodes > 0 {
 		if len(st.Nodes) != g.nodes {
-			why = append(why, fmt.Sprintf("%s, expected %d", render.Count(len(st.Nodes), "member"), g.nodes))
+			why = append(why, fmt.Sprintf("%s, expected %d", render.Count(len(st.Nodes), "node"), g.nodes))
 		}
 		for _, n := range st.Nodes {
 			if !n.Running() && !g.healthy { // otherwise st.Reasons has it

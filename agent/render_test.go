@@ -321,6 +321,7 @@ func TestWriteReportEnds(t *testing.T) {
 		{api.Result{Verdict: catalog.Good}, "verdict: good: 0 errors, 0 warnings in 0 files"},
 		{api.Result{Package: "01J", State: catalog.StateStuck}, "no verdict: the package is stuck"},
 		{api.Result{Package: "01J", State: catalog.StateCommitted}, "no verdict yet: committed, package 01J"},
+		{api.Result{Package: "01J", Verdict: catalog.Good, State: catalog.StateTrashed}, "in 0 files; the package is deleted\n"},
 	} {
 		var out bytes.Buffer
 		agent.WriteReport(&out, tt.r)

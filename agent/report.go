@@ -150,5 +150,8 @@ func verdictLine(r api.Result) string {
 	if status[api.FileUploaded]+status[api.FileDeduplicated] > 0 {
 		line += fmt.Sprintf("; %s uploaded, %s stored already", render.Number(status[api.FileUploaded]), render.Number(status[api.FileDeduplicated]))
 	}
+	if r.State == catalog.StateTrashed {
+		line += "; the package is deleted"
+	}
 	return line
 }

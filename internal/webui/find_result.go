@@ -99,16 +99,24 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 		r.explain(lacking)
 		r.What = fmt.Sprintf("%d of %s %s missing.", len(lacking), render.Count(len(rep.Keys), "symbol file"), plural(len(lacking), "is", "are"))
 		if len(rep.Keys) == 1 {
-			r.What = "This server does not have " + nameOf(lacking[0].Key.Query) + "."
+			r.What = lackingHeadline(lacking[0].Key)
 		}
 	}
 	return r, []*Table{lookupTable("keys", "Symbol files", "Key", slices.Concat(lacking, served))}
 }
 
+// lackingHeadline is the first sentence about a key that is not fully served.
+func lackingHeadline(a *api.FindResponse) string {
+	if a.Answer == api.AnswerPartial {
+		return "The symbols for " + nameOf(a.Query) + " are incomplete."
+	}
+	return "This server does not have " + nameOf(a.Query) + "."
+}
+
 // keyResult explains the answer for one key.
 func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	l := lookup{render.Lookup{Name: nameOf(a.Query), Key: &a}}
-	r := &findResult{Mark: l.state().Mark, What: "This server does not have " + l.Name + ".", Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
+	r := &findResult{Mark: l.state().Mark, What: lackingHeadline(&a), Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
 	if a.IsServed() {
 		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, restart it, because it may have cached an earlier failed lookup. Then check its settings."
 		r.note(&a)

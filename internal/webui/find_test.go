@@ -137,3 +137,15 @@ func TestWithoutPDB(t *testing.T) {
 		}
 	}
 }
+
+// TestPartialHeadline expects that a page does not deny having a file that it lists as served.
+func TestPartialHeadline(t *testing.T) {
+	stripped := api.FindResponse{Query: "abcd", Answer: api.AnswerPartial}
+	ofKey, _ := keyResult(stripped)
+	ofFile, _ := keysResult(api.FileReport{Keys: []api.KeyAnswer{{FindResponse: &stripped}}})
+	for _, r := range []*findResult{ofKey, ofFile} {
+		if want := "The symbols for abcd are incomplete."; r.What != want {
+			t.Errorf("headline = %q, want %q", r.What, want)
+		}
+	}
+}

@@ -111,7 +111,7 @@ func (q *question) waitingFileOfAnswer() api.WaitingFile {
 // neverSeen says for how long the catalog remembers old packages, and names the most similar key.
 func (q *question) neverSeen(f *finder) string {
 	s := &strings.Builder{}
-	fmt.Fprintf(s, "never seen: no package contains it; the catalog remembers deleted and failed packages for %d days", keptDays)
+	fmt.Fprintf(s, "never seen: no package contains an intact copy; the catalog remembers deleted and failed packages for %d days", keptDays)
 	if len(q.out.Near) > 0 {
 		m := q.out.Near[0]
 		fmt.Fprintf(s, "; closest match: %s, %s, in %s (%s)", m.Key, relationText[m.Relation], packageText(m.Package, m.Product, m.Version), m.State)

@@ -489,7 +489,7 @@ func (in *inspection) mails(l *checklist) string {
 		if m.Error == "" && late < mailLate {
 			continue
 		}
-		found := fmt.Sprintf("%d notifications queued", in.status.MailQueue)
+		found := render.Count(in.status.MailQueue, "notification") + " queued"
 		if !m.At.IsZero() {
 			found += fmt.Sprintf(", the oldest for %s", late.Round(time.Second))
 		}
@@ -498,7 +498,7 @@ func (in *inspection) mails(l *checklist) string {
 		}
 		l.add(api.CheckWarning, "", "`symkeep notify queue` shows which notifications are queued, and why", "%s", found)
 	}
-	return fmt.Sprintf("%d notifications queued; alarms go to %s", in.status.MailQueue, strings.Join(targets, ", "))
+	return fmt.Sprintf("%s queued; alarms go to %s", render.Count(in.status.MailQueue, "notification"), strings.Join(targets, ", "))
 }
 
 func (in *inspection) backup(l *checklist) string {

@@ -92,6 +92,7 @@ const releaseSteps = `
 3 release accept shop --all 2.4.0 | cannot be accepted
 
 0 package pin LAST
+3 check till 1.0.2 | still in progress | is incomplete: 2 gaps
 0 release list till | 1.0.2 in progress: 2 gaps 1 of 2 pinned | 1.0.1 incomplete: 2 gaps | 1.0.0 complete -
 0 release list till --limit 1 | Showing 1 of 3
 0 release list --json | "product":"shop" | "pins":{"good":2,"pinned":1}

@@ -128,8 +128,8 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	pushWithBoth(t, old, c.nodes...)
 	if base >= raftfsm.FeatureRules {
-		eventually(t, "the stored rule has a next round", func() error {
-			if out := mustRun(t, 0, "", "retention", "show", "--server", lb.url()).stdout; !strings.Contains(out, rule) || !strings.Contains(out, "next round") {
+		eventually(t, "the stored rule has a next run", func() error {
+			if out := mustRun(t, 0, "", "retention", "show", "--server", lb.url()).stdout; !strings.Contains(out, rule) || !strings.Contains(out, "next run") {
 				return fmt.Errorf("retention show prints %q", out)
 			}
 			return nil

@@ -187,6 +187,8 @@ func (b *batch) outcome(st api.PackageStatus) string {
 		return "no longer pinned"
 	case b.what == api.ChangePin && st.Pin != "":
 		return "pinned"
+	case st.State == catalog.StateCommitted:
+		return "waiting for its verdict"
 	}
 	return render.State(st.State)
 }

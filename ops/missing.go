@@ -25,9 +25,8 @@ func missingCommand(env Env) *cobra.Command {
 		Long: "Find out which symbols still need to be pushed. The command lists requests that ended in a 404\n" +
 			"during the last 31 days. Files that the cluster knows from other builds come first, because they\n" +
 			"belong to your own products. An entry disappears once the file is pushed.\n\n" +
-			"The COUNT column shows the number of requests, counting each client at most once an hour. WHY\n" +
-			"gives a short reason or the closest match. For a full explanation, run\n" +
-			"`symkeep find NAME/ID/NAME`.",
+			"The REQUESTS column counts each client at most once an hour. WHY gives a short reason or the\n" +
+			"closest match. For a full explanation, run `symkeep find NAME/ID/NAME`.",
 		Example: "  symkeep missing\n" +
 			"  symkeep missing --module 'app*.pdb' --since 7d\n" +
 			"  symkeep missing --json | jq -r '.missing[].key'",
@@ -123,29 +122,49 @@ func nothingMissing(m api.MissingSymbols, q api.MissingQuery) string {
 
 // writeMissing writes a row for each symbol, of own products or not.
 func writeMissing(w io.Writer, title string, all []api.MissingSymbol, own bool) error {
-	rows := [][]string{{title, "FILE", "ID", "COUNT", "LAST", "WHY"}}
+	rows := [][]string{{title, "FILE", "ID", "REQUESTS", "LAST", "WHY"}}
 	for _, m := range all {
 		if m.Own == own {
-			rows = append(rows, []string{render.Short(render.OrDash(m.Module), 40), string(m.Role), m.ID, render.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(m)})
+			rows = append(rows, []string{render.Short(render.OrDash(m.Module), 40), string(m.Role), m.ID, render.Number(m.Count), m.Last.UTC().Format(time.DateOnly), whyMissing(w, m)})
 		}
 	}
 	if len(rows) == 1 {
 		return nil
 	}
+	if !own { // many of these modules have only an ID, and most have the same reason
+		return render.Table(w, rows, "LAST", "WHY", "ID")
+	}
 	return render.Table(w, rows, "LAST", "ID")
 }
 
 // whyMissing is the answer, or the nearest miss if the key was never seen, and then the answer of the upstreams.
-func whyMissing(m api.MissingSymbol) string {
+func whyMissing(w io.Writer, m api.MissingSymbol) string {
 	why := string(m.Answer)
-	if m.Answer == api.AnswerNeverSeen && len(m.Near) > 0 {
-		n := m.Near[0]
-		why = fmt.Sprintf("%s in %s %s", n.Relation, render.Short(n.Product, 20), render.Short(n.Version, 20))
+	if m.Answer == api.AnswerNeverSeen {
+		why = whyNeverSeen(w, m)
 	}
 	if upstreams := render.UpstreamCell(m.Upstreams); upstreams != "" {
 		why += "; " + upstreams
 	}
 	return why
+}
+
+// whyNeverSeen says what was pushed instead. A terminal gets the words of the Missing page, and scripts get the codes of JSON.
+func whyNeverSeen(w io.Writer, m api.MissingSymbol) string {
+	isTerminal := render.Columns(w) > 0
+	reason := render.Lookup{Role: m.Role, Key: &api.FindResponse{Answer: m.Answer, Near: m.Near}}.Reason()
+	if len(m.Near) == 0 {
+		if isTerminal {
+			return reason
+		}
+		return string(m.Answer)
+	}
+	near := m.Near[0]
+	version := render.Short(near.Product, 20) + " " + render.Short(near.Version, 20)
+	if isTerminal {
+		return fmt.Sprintf("%s (%s)", reason, version)
+	}
+	return fmt.Sprintf("%s in %s", near.Relation, version)
 }
 
 func missingIgnore(env Env) *cobra.Command {

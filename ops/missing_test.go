@@ -11,6 +11,7 @@ import (
 
 	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 	"symkeep/ops"
 )
 
@@ -24,10 +25,10 @@ func TestMissing(t *testing.T) {
 		Total: 12, Ignored: []string{"x*"}, Silent: []string{"n2"}, Days: []api.MissesOfDay{{Day: "2026-11-23"}},
 	}
 	nothing := api.MissingSymbols{Days: answer.Days}
-	const table = "MODULE    FILE   ID   COUNT  LAST        WHY\n" +
-		"app?.pdb  debug  AB1  1,234  2026-12-23  other-id in app 1.2\n" +
-		"OTHER MODULE  FILE   ID  COUNT  LAST        WHY\n" +
-		"-             image  cd  1      2026-12-23  never-seen\n" +
+	const table = "MODULE    FILE   ID   REQUESTS  LAST        WHY\n" +
+		"app?.pdb  debug  AB1  1,234     2026-12-23  other-id in app 1.2\n" +
+		"OTHER MODULE  FILE   ID  REQUESTS  LAST        WHY\n" +
+		"-             image  cd  1         2026-12-23  never-seen\n" +
 		"and 10 more: use a higher --limit, or --module\n"
 	for _, tt := range []struct {
 		args, asked  string
@@ -62,6 +63,36 @@ func TestMissing(t *testing.T) {
 		root.SetArgs(append(strings.Fields("missing "+args), "--server", "http://127.0.0.1:1"))
 		if err := root.ExecuteContext(t.Context()); ops.ExitCode(err) != ops.ExitUsage {
 			t.Errorf("missing %s = %v, want a usage error", args, err)
+		}
+	}
+}
+
+// TestMissingOnTerminal expects the reasons that the Missing page gives, instead of the codes for scripts.
+func TestMissingOnTerminal(t *testing.T) {
+	buildID := strings.Repeat("ab", 20)
+	answer := api.MissingSymbols{Total: 3, Missing: []api.MissingSymbol{
+		{Module: "app", Role: api.KeyDebug, Own: true, Answer: api.AnswerNeverSeen, Near: []api.NearMiss{{Relation: api.OtherArtifact, Product: "shop", Version: "1.2"}}},
+		{Module: "old", Role: api.KeyDebug, Own: true, Answer: api.AnswerDeleted},
+		{ID: buildID, Role: api.KeyDebug, Answer: api.AnswerNeverSeen},
+	}}
+	c := agenttest.New(t, 1)
+	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
+		return json.NewEncoder(w).Encode(answer) == nil
+	}
+	for columns, wanted := range map[int][]string{
+		120: {"the binary was pushed, but not its debug info (shop 1.2)\n", "deleted\n", "no symbols uploaded\n"},
+		80:  {buildID},
+	} {
+		var out bytes.Buffer
+		root := newRoot(ops.Env{Stdout: render.Terminal{Writer: &out, Columns: columns}, Stderr: io.Discard, Now: time.Now})
+		root.SetArgs([]string{"missing", "--server", c.Nodes[0].URL})
+		if err := root.ExecuteContext(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range wanted {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("the output for %d columns lacks %q:\n%s", columns, want, &out)
+			}
 		}
 	}
 }

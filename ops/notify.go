@@ -47,7 +47,7 @@ func (r *remote) printNotifyRules(env Env, rules api.NotifyRules, err error) err
 		return err
 	}
 	return Printer{env, r.json}.Print(rules, func(w io.Writer) error {
-		rows := [][]string{{"RULE", "PRODUCT", "BRANCH", "IF", "TELL", "REPOSITORIES", "SECRET"}}
+		rows := [][]string{{"NAME", "PRODUCT", "BRANCH", "WHEN", "TO", "REPOSITORIES", "SECRET"}}
 		for _, x := range rules.Rules {
 			on := make([]string, len(x.On))
 			for i, o := range x.On {
@@ -248,9 +248,9 @@ func (r *remote) printQueue(env Env, queue api.NotifyQueue) error {
 			_, err := fmt.Fprintln(w, "no notifications are waiting")
 			return err
 		}
-		rows := [][]string{{"ID", "ABOUT", "SINCE", "STATE", "SENT TO", "REASON"}}
+		rows := [][]string{{"ID", "ABOUT", "SINCE", "STATE", "SENT TO", "LAST ERROR"}}
 		for _, x := range queue.Notices {
-			state := "waits"
+			state := "waiting"
 			if x.State == catalog.NoticeDropped {
 				state = "failed"
 			}

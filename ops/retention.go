@@ -68,7 +68,7 @@ func printRetention(env Env, json bool, v api.Retention) error {
 	if err != nil || v.Forecast == nil {
 		return err
 	}
-	fmt.Fprintf(env.Stdout, "\n%s of %s will be deleted in the next round.\n", render.Number(v.Forecast.Delete), render.Count(v.Forecast.Packages, "good package"))
+	fmt.Fprintf(env.Stdout, "\n%s of %s will be deleted in the next run.\n", render.Number(v.Forecast.Delete), render.Count(v.Forecast.Packages, "good package"))
 	return writeForecast(env.Stdout, v)
 }
 

@@ -72,6 +72,7 @@ var synonyms = [][]string{
 	{"delete", "remove", "revoke", "clear", "rm"},
 	listing,
 	{"create", "add", "set", "new"},
+	{"undelete", "restore"},
 }
 
 // synonymsIn returns those of the names that mean the same as word.

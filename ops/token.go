@@ -92,7 +92,7 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 func grantText(t api.Token) string {
 	text := string(t.Role)
 	if t.Debugger {
-		text = "reads symbols"
+		text = "debugger"
 	}
 	if len(t.Products) > 0 {
 		text += " of " + strings.Join(t.Products, ", ")
@@ -121,9 +121,8 @@ func tokenList(env Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list the tokens, without their secrets",
-		Long: "List access tokens. The USED column shows when each token was last used, to within about an hour.\n" +
-			"Expired tokens remain listed for 30 days, except for CI job tokens, which disappear when they\n" +
-			"expire.",
+		Long: "List access tokens. The LAST USED column is accurate to within about an hour. Expired tokens\n" +
+			"remain listed for 30 days, except for CI job tokens, which disappear when they expire.",
 		Example: "  symkeep token list\n  symkeep token list --json | jq -r 'select(.used_at == null).id'",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -140,7 +139,7 @@ func tokenList(env Env) *cobra.Command {
 
 func (r *remote) writeTokens(env Env, tokens []api.Token) error {
 	w, now := env.Stdout, time.Now()
-	rows := [][]string{{"ID", "LABEL", "ALLOWS", "CREATED", "USED", "EXPIRES", "CREATOR"}}
+	rows := [][]string{{"ID", "LABEL", "ROLE", "CREATED", "LAST USED", "EXPIRES", "CREATOR"}}
 	for _, t := range tokens {
 		if r.json {
 			if err := render.WriteJSON(env.Stdout, t); err != nil {

@@ -116,14 +116,14 @@ func NeededFile(name string, sources bool) string {
 // Rounds returns a line about the last round of retention, and one about the next round, as far as they are known.
 func Rounds(r catalog.RetentionRounds) (lines []string) {
 	if !r.Last.IsZero() {
-		line := fmt.Sprintf("last round: %s, deleted %s", Stamp(r.Last), Count(r.Deleted, "package"))
+		line := fmt.Sprintf("last run: %s, deleted %s", Stamp(r.Last), Count(r.Deleted, "package"))
 		if r.Stopped != "" {
 			line += ", then stopped: " + r.Stopped
 		}
 		lines = append(lines, line)
 	}
 	if !r.Next.IsZero() {
-		lines = append(lines, "next round: "+Stamp(r.Next))
+		lines = append(lines, "next run: "+Stamp(r.Next))
 	}
 	return lines
 }

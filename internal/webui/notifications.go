@@ -54,13 +54,14 @@ func notifyRuleTable(rules []catalog.NotifyRule) *Table {
 
 func queueTable(notices []api.QueuedNotice) *Table {
 	t := &Table{ID: "queue", Caption: "Queue", Columns: []string{"About", "State", "Since", "Attempts", "Last error"}, Empty: "No notifications are queued."}
+	t.ExportOnly = []string{"Attempts"} // it omits attempts that did not reach the server, so it can be 0 next to an error
 	for _, n := range notices {
 		about, status, problem := text(n.About), Cell{Text: "waiting", Data: string(n.State), Mark: "warn"}, text(n.Error)
 		if n.Package != "" {
 			about.Link = packagePath(n.Package)
 		}
 		if n.State != catalog.NoticePending {
-			status.Text, status.Mark = "given up", "bad"
+			status.Text, status.Mark = "failed", "bad"
 		}
 		if len(n.GivenUp) > 0 {
 			problem.Note = "not sent to " + strings.Join(n.GivenUp, ", ")

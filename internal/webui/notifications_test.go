@@ -15,7 +15,7 @@ func TestNotificationsPage(t *testing.T) {
 	f.answers["GET /api/v1/cluster/notify/queue"] = api.NotifyQueue{Notices: []api.QueuedNotice{{State: catalog.NoticePending, About: "app 1", Package: pageID, Error: "550 " + evil}}}
 	f.answers["GET /api/v1/cluster/mail"] = api.ClusterMail{}
 	f.answers["POST /api/v1/cluster/notify/retry"] = api.NotifyRetryResponse{Retried: 1}
-	wantPage(t, f.submit(notificationsPath+"/retry", ""), 200, "Retrying 1 notification now", "No one", "author", pagePath, "waiting", "550", "Retry now")
+	wantPage(t, f.submit(notificationsPath+"/retry", ""), 200, "Retrying 1 notification now", "No one", "author", pagePath, "waiting", "550", "Retry now", "!Attempts")
 }
 
 func TestSettingForms(t *testing.T) {

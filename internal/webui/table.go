@@ -122,8 +122,8 @@ type column struct {
 // displayTitles maps column names to the headings that pages show. Exports keep the column names, because scripts depend on them.
 var displayTitles = map[string]string{
 	"Id": "ID", "Ids": "IDs", "Answer": "Response", "Program": "Client", "Programs": "Binaries",
-	"To repair": "Missing replicas",
-	"Copies":    "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",
+	"To repair": "Missing replicas", "Deleted now": "Delete now",
+	"Copies": "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",
 }
 
 // Shown returns the columns that have a value in at least one row.

@@ -41,6 +41,9 @@ func write(out io.Writer, r api.Release, acceptAll string) error {
 	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) && r.OtherBuild == "" {
 		render.Wrap(w, "", "If the gaps are intended, run `"+acceptAll+"`.")
 	}
+	if r.InProgress && !r.Complete {
+		render.Wrap(w, "", "The build is still in progress, so its other jobs may push the missing files.")
+	}
 	name := r.Product + " " + r.Version
 	if r.OtherBuild != "" {
 		name = "this build of " + name + ", which is not the pinned release,"

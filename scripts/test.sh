@@ -13,6 +13,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/steps.sh
 . scripts/steps.sh
+# shellcheck source=scripts/detector.sh
+. scripts/detector.sh
 unset SYMKEEP_TEST_BUSY
 
 # By default the race detector sleeps a second at exit, and remaps its shadow memory for each buffer above 64 KiB.
@@ -67,7 +69,8 @@ divide() {
 # run GROUP ARG... runs go test with the arguments, and prints a line for each package. make lint runs go vet.
 # The linker is a quarter faster without its garbage collector. The tests themselves run with it.
 run() {
-	GOGC=off GOMEMLIMIT=1GiB "$gotestsum" --jsonfile "$events/$1.json" --format-icons text --format-hide-empty-pkg --hide-summary all -- \
+	again_if_detector_crashes "$events/$1.json" \
+		env GOGC=off GOMEMLIMIT=1GiB "$gotestsum" --jsonfile "$events/$1.json" --format-icons text --format-hide-empty-pkg --hide-summary all -- \
 		-vet=off -count 1 -exec 'env -u GOGC -u GOMEMLIMIT' "${@:2}"
 }
 
@@ -203,7 +206,7 @@ quick() {
 	fi
 
 	export events gotestsum clusters second skipped raced others browser
-	export -f run group
+	export -f run group again_if_detector_crashes only_detector_crashed
 	# Two groups run at a time. The last one has many short packages, which keep all CPUs busy to the end.
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	printf '%s\n' "${groups[@]}" | xargs -n 1 -P 2 bash -c 'group "$1" || exit 1' bash || status=1

@@ -31,7 +31,7 @@ func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
 		"symkeep_blobs_missing":     "Blobs assigned to this node that it has not replicated yet.",
 		"symkeep_blobs_referenced":  "Blobs in the cluster that are referenced by a package.",
 		"symkeep_blobs_under":       "Referenced blobs with too few replicas.",
-		"symkeep_blobs_lost":        "Referenced blobs with no replica on a running member.",
+		"symkeep_blobs_lost":        "Referenced blobs with no replica on a running node.",
 		"symkeep_notices_pending":   "Notifications waiting to be sent.",
 		"symkeep_disk_used_ratio":   "Fraction of the data file system that is used or reserved.",
 		"symkeep_replication_queue": "Blobs waiting to be fetched, compared or removed.",

@@ -41,7 +41,7 @@ func write(out io.Writer, r api.Release, acceptAll string) error {
 	if slices.ContainsFunc(r.Gaps, api.ReleaseGap.Acceptable) && r.OtherBuild == "" {
 		render.Wrap(w, "", "If the gaps are intended, run `"+acceptAll+"`.")
 	}
-	if r.InProgress && !r.Complete {
+	if r.InProgress {
 		render.Wrap(w, "", "The build is still in progress, so its other jobs may push the missing files.")
 	}
 	name := r.Product + " " + r.Version

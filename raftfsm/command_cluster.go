@@ -51,9 +51,11 @@ const (
 	FeaturePins = 17
 	// FeatureFacts adds the typed facts of findings, and the other changes that FORMAT.md lists for this level.
 	FeatureFacts = 18
+	// FeatureRecords stores the build with a check's records, and has the other changes that FORMAT.md lists for this level.
+	FeatureRecords = 19
 
 	// MaxFeature is the highest level that this build understands.
-	MaxFeature = 18
+	MaxFeature = 19
 )
 
 // CreateCluster is the first command of a cluster. Repeating it with the same id

@@ -48,6 +48,9 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	r.PreviousReason, r.Reason = r.Reason, who("deleted", c.By, c.Reason)
 	s.putPackage(r)
 	s.emitPackage(PackageTrashed, r.ID)
+	if c.Rules == "" || r.Previous != catalog.StateGood { // the retention of a rerun must not turn an old commit red
+		s.notifyStatus(r, c.At)
+	}
 	return nil, nil
 }
 
@@ -136,6 +139,7 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 	r.DeletedAt, r.StaysInRelease, r.Overdue = time.Time{}, false, false
 	s.putPackage(r)
 	s.emitPackage(PackageUndeleted, r.ID)
+	s.notifyStatus(r, time.Time{})
 	return nil, nil
 }
 
@@ -183,6 +187,7 @@ func (c RetryPackage) apply(s *state) (any, error) {
 	if err := s.limit(r, c.LimitedTo); err != nil {
 		return nil, err
 	}
+	s.rememberFailure(r)
 	r.State, r.Reason, r.Attempts = catalog.StateCommitted, "", 0
 	r.Token, r.VerdictIndex, r.Terminal = 0, 0, 0
 	r.VerdictAt, r.Judged = time.Time{}, nil

@@ -118,6 +118,9 @@ func Requires(c Command) int {
 			return FeatureReleases
 		}
 	case MarkNotice:
+		if c.Fixes != nil {
+			return FeatureRecords
+		}
 		access = len(c.Told) > 0
 	}
 	return levelOf(rules, access)

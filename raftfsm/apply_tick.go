@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,7 +89,7 @@ func (s *state) expireClaim(id catalog.PackageID, at time.Time) (stuck bool) {
 	r.Reason = fmt.Sprintf("%d validators in a row did not finish, the last one on member %s", r.Attempts, node)
 	s.putPackage(r)
 	s.emitPackage(PackageStuck, id)
-	s.notify(catalog.Notice{Package: id, Kind: catalog.NoticeStuck, At: at})
+	s.notifyResult(r, catalog.NoticeStuck, at)
 	return true
 }
 
@@ -134,6 +135,7 @@ func (c MarkNotice) apply(s *state) (any, error) {
 			c.Seq, c.Attempts, c.DelayMillis, len(c.Error), catalog.ErrInvalid)
 	}
 	n.State, n.Attempts, n.Error, n.Told = c.State, c.Attempts, c.Error, c.Told
+	n.Fixes = cmp.Or(c.Fixes, n.Fixes)
 	n.Next = s.head.Clock + catalog.ClusterTime(c.DelayMillis)
 	if c.State != catalog.NoticePending {
 		n.Done = s.head.Clock

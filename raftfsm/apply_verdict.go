@@ -184,7 +184,7 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 	r.Judged = catalog.PolicyOf(c.Policy).Ref()
 	s.putPackage(r)
 	s.emitPackage(PackageVerdict, r.ID)
-	s.notify(catalog.Notice{Package: r.ID, Kind: catalog.NoticeVerdict, At: c.At})
+	s.notifyResult(r, catalog.NoticeVerdict, c.At)
 	return verdictOf(r), nil
 }
 

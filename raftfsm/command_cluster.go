@@ -128,7 +128,8 @@ type MarkNotice struct {
 	Attempts    int                 `json:"attempts"`
 	DelayMillis int64               `json:"delay_millis"` // pending: not again before so much cluster time
 	Error       string              `json:"error,omitempty"`
-	Told        []string            `json:"told,omitempty"` // as in catalog.Notice; level 6
+	Told        []string            `json:"told,omitempty"`  // as in catalog.Notice; level 6
+	Fixes       *catalog.Fix        `json:"fixes,omitempty"` // as in catalog.Notice; nil keeps the stored value; level 19
 }
 
 // RetryNotices makes notices due at once. A dropped one becomes pending, for the targets that were not told. One that

@@ -172,6 +172,10 @@ type Notice struct {
 	Told     []string    `json:"told,omitempty"`  // targets that need nothing more, see GivenUp; since feature level 6
 
 	Cleared []ClearedAlarm `json:"cleared,omitempty"` // of a NoticeCleared; one command can clear several alarms
+
+	// Since feature level 19.
+	Result *NoticeResult `json:"result,omitempty"` // of a NoticeVerdict or NoticeStuck
+	Fixes  *Fix          `json:"fixes,omitempty"`  // of a good verdict, once the leader has decided it
 }
 
 // A ClearedAlarm is an alarm that has ended.
@@ -192,6 +196,7 @@ const (
 	NoticeStuck   NoticeKind = "stuck"
 	NoticeAlarm   NoticeKind = "alarm"         // Notice.Alarm says which; there is no package
 	NoticeCleared NoticeKind = "alarm-cleared" // Notice.Cleared says which; Notice.At may be zero; since feature level 15
+	NoticeStatus  NoticeKind = "status"        // the package was deleted or restored, which may change its commit status; since feature level 19
 )
 
 // A NoticeState says what became of a notice.

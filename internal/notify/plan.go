@@ -46,6 +46,9 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 		j.addAlarmDeliveries(s)
 		return j, nil
 	}
+	if n.Kind == catalog.NoticeStatus {
+		return j, nil
+	}
 	p, err := w.Outbox.Package(ctx, n.Package)
 	if err != nil {
 		return j, fmt.Errorf("package %s: %w", n.Package, err)

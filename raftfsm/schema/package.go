@@ -36,6 +36,7 @@ type PackageRow struct {
 	Released       bool                `json:"released,omitempty"`        // its references to blobs were removed
 	AtOnce         bool                `json:"at_once,omitempty"`         // of a purged or expired package: its blobs are retired without a grace period; level 7
 	PurgedFor      catalog.Limit       `json:"purged_for,omitempty"`      // products of the scoped token that purged the package; level 15
+	FailedIndex    uint64              `json:"failed_index,omitempty"`    // log index of the last failed verdict that was retried; level 19
 }
 
 // ActiveToken returns the token of the verdict, or else of the current claim, or else 0. Only keys and

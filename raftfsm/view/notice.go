@@ -1,6 +1,8 @@
 package view
 
 import (
+	"fmt"
+
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
@@ -27,6 +29,35 @@ func (views Views) Notices(state catalog.NoticeState, limit int) ([]catalog.Noti
 			if n := schema.DecodeNotice(v); n.State == state {
 				list = append(list, n.Notice)
 			}
+		}
+		return nil
+	})
+	return list, err
+}
+
+// Notice returns one notice, or an ErrNotFound.
+func (views Views) Notice(seq uint64) (n catalog.Notice, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
+		row := tx.Bucket(schema.BucketNotices).Get(schema.NoticeKey(seq))
+		if row == nil {
+			return fmt.Errorf("notification %d does not exist: %w", seq, catalog.ErrNotFound)
+		}
+		n = schema.DecodeNotice(row).Notice
+		return nil
+	})
+	return n, err
+}
+
+// NoticesAfter lists the notices after seq in any state, oldest first, at most limit. It omits those before the oldest pending one.
+func (views Views) NoticesAfter(seq uint64, limit int) (list []catalog.Notice, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
+		oldest, _ := tx.Bucket(schema.BucketPending).Cursor().First()
+		if oldest == nil {
+			return nil
+		}
+		c := tx.Bucket(schema.BucketNotices).Cursor()
+		for k, v := c.Seek(schema.NoticeKey(max(seq+1, schema.NoticeSeq(oldest)))); k != nil && len(list) < limit; k, v = c.Next() {
+			list = append(list, schema.DecodeNotice(v).Notice)
 		}
 		return nil
 	})

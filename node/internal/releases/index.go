@@ -62,6 +62,7 @@ type push struct {
 	proposed        bool   // built for a pull request
 
 	tag, pullRequest, pin string // as in the row
+	commit, head          string // labels; see CommitStatus
 }
 
 // spelling returns the name of a version as its first package has it.
@@ -200,6 +201,7 @@ func pushOf(row catalog.Package, v *version) *push {
 	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
 		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.IsPullRequest(),
 		tag: row.Labels[catalog.LabelTag], pullRequest: row.Labels[catalog.LabelChange], pin: row.Pin}
+	e.commit, e.head = row.Labels[catalog.LabelCommit], row.Labels[catalog.LabelHead]
 	if !row.Imported() {
 		e.opened = row.OpenedIndex
 	}

@@ -40,11 +40,29 @@ func (w *walker) lineTables() error {
 	if w.suffix != "" && w.index == nil && len(w.lines) == 0 {
 		w.lines = []uint64{0} // nobody names the only table of a .dwo
 	}
-	if !ok || w.facts.Units == 0 || len(w.lines) == 0 || s.Unrelocated {
+	switch {
+	case !ok || w.facts.Units == 0:
+		return nil
+	case s.Unrelocated || w.unrelocated:
+		return w.through(s, w.findRows)
+	case len(w.lines) == 0:
 		return nil
 	}
 	slices.Sort(w.lines)
 	return w.through(s, w.namedLines)
+}
+
+// findRows reads tables from the start of the section until one has rows. It is for files whose relocations were not applied: units
+// don't say where their tables are, and what looks like a fault may be none.
+func (w *walker) findRows() error {
+	r := w.in
+	for !w.facts.Lines && r.ok() && r.at() < r.size {
+		start := r.at()
+		if err := w.lineTable(start); err != nil || r.at() <= start {
+			break
+		}
+	}
+	return r.err
 }
 
 // namedLines reads the tables in the order of the section.

@@ -33,6 +33,7 @@ type walker struct {
 	oldest    uint16 // version of any unit
 
 	sawVersion6 bool
+	unrelocated bool // a section of units is
 }
 
 // A limit is where offsets into a section must stay below. It is 0 for a section
@@ -105,6 +106,7 @@ func (w *walker) prepare(name string) error {
 		w.limits[to] = w.limit(to)
 	}
 	if w.section.Unrelocated {
+		w.unrelocated = true
 		return nil
 	}
 	s, ok := w.find("abbrev" + w.suffix)

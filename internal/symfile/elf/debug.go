@@ -36,7 +36,7 @@ func (f *File) FrameSection() (dwarf.Section, bool) {
 }
 
 // debugSection describes a section as a debugger sees it: unpacked, and relocated where
-// the file is relocatable and its relocations are of the simple kinds.
+// the file is relocatable and its relocations are supported.
 func (f *File) debugSection(s *Section) dwarf.Section {
 	d := dwarf.Section{Name: s.Name, Open: func() (io.ReadCloser, error) {
 		r, _, err := f.Open(s)
@@ -51,17 +51,21 @@ func (f *File) debugSection(s *Section) dwarf.Section {
 		d.Size = maxUnpacked // Open says what is wrong; nobody should miss bytes before that
 	}
 	relas := f.relas(s)
-	switch {
-	case relas == nil:
-	case !f.sorted(relas):
+	if relas == nil {
+		return d
+	}
+	switch supported, sorted := f.inspectRelocations(relas); {
+	case !supported:
 		d.Unrelocated = true
+	case sorted:
+		d.At, d.Open = nil, func() (io.ReadCloser, error) { return f.openRelocated(s, relas, f.streamRelocations(relas)) }
 	default:
 		d.At, d.Open = nil, func() (io.ReadCloser, error) {
-			r, _, err := f.Open(s)
+			next, err := f.sortRelocations(relas)
 			if err != nil {
 				return nil, err
 			}
-			return f.relocated(r, relas), nil
+			return f.openRelocated(s, relas, next)
 		}
 	}
 	return d

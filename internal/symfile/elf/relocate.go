@@ -2,24 +2,25 @@ package elf
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"io"
+	"slices"
 )
 
-// maxSymbols bounds the values of symbols that are kept while a section is relocated.
-const maxSymbols = 1 << 22
+// Bounds of what is kept in memory while a section is relocated.
+const (
+	maxSymbols  = 1 << 22
+	maxUnsorted = 1 << 20 // relocations that are not in the order of their offsets
+)
 
 // sectionRela holds relocations with addends; sh_info is the section they apply to.
 const sectionRela SectionType = 4
 
-// dataRelocs gives, by machine, the relocation types that put symbol plus addend into
-// 4 or 8 bytes: what the debug sections of kernel modules have. Machines whose debug
-// sections need sums of several relocations are not listed. Sources: the psABI of each.
-var dataRelocs = map[uint16]map[uint32]int{
-	62:  {1: 8, 10: 4, 11: 4}, // x86-64: R_X86_64_64, _32, _32S
-	183: {257: 8, 258: 4},     // AArch64: R_AARCH64_ABS64, _ABS32
-	22:  {4: 4, 22: 8},        // s390: R_390_32, _64
-	21:  {1: 4, 38: 8},        // PowerPC 64: R_PPC64_ADDR32, _ADDR64
+// A relocation is one entry of a section of type sectionRela.
+type relocation struct {
+	offset, addend uint64
+	symbol, kind   uint32
 }
 
 // relas returns the relocations with addends of s, or nil. Those without keep the
@@ -37,20 +38,74 @@ func (f *File) relas(s *Section) *Section {
 	return nil
 }
 
-// sorted reports whether every relocation in relas is of a known type and behind the
-// one before it, so that they can be applied to a stream.
-func (f *File) sorted(relas *Section) bool {
-	types := dataRelocs[f.Machine]
-	if types == nil || f.Class != Class64 || !f.fits(relas.Offset, relas.Size) {
-		return false
+func (f *File) relocationSize() int {
+	if f.Class == Class32 {
+		return 12
 	}
-	ok, end := true, uint64(0)
-	err := f.table("relocations", relas.Offset, relas.Size/24, 24, func(b []byte) {
-		off, kind := f.Order.Uint64(b), uint32(f.Order.Uint64(b[8:]))
-		ok = ok && (kind == 0 || off >= end && types[kind] > 0)
-		end = off + uint64(types[kind])
+	return 24
+}
+
+func (f *File) relocation(b []byte) relocation {
+	o := f.Order
+	if f.Class == Class32 {
+		info := o.Uint32(b[4:])
+		return relocation{offset: uint64(o.Uint32(b)), addend: uint64(int32(o.Uint32(b[8:]))), symbol: info >> 8, kind: info & 0xff}
+	}
+	info := o.Uint64(b[8:])
+	r := relocation{offset: o.Uint64(b), addend: o.Uint64(b[16:]), symbol: uint32(info >> 32), kind: uint32(info)}
+	if f.Machine == machineMIPS { // the symbol comes first in both byte orders, and the first of three types comes last
+		r.symbol, r.kind = o.Uint32(b[8:]), binary.BigEndian.Uint32(b[12:])
+	}
+	return r
+}
+
+func (f *File) eachRelocation(relas *Section, visit func(relocation)) error {
+	size := f.relocationSize()
+	return f.table("relocations", relas.Offset, relas.Size/uint64(size), size, func(b []byte) { visit(f.relocation(b)) })
+}
+
+// inspectRelocations reports whether relas can be applied, and whether they are in the order of their offsets.
+func (f *File) inspectRelocations(relas *Section) (supported, sorted bool) {
+	types := fixups[f.Machine]
+	if types == nil || !f.fits(relas.Offset, relas.Size) {
+		return false, false
+	}
+	supported, sorted = true, true
+	var previous uint64
+	err := f.eachRelocation(relas, func(r relocation) {
+		supported = supported && (r.kind == 0 || types[r.kind].op != 0)
+		sorted = sorted && r.offset >= previous
+		previous = r.offset
 	})
-	return ok && err == nil
+	fitsInMemory := relas.Size/uint64(f.relocationSize()) <= maxUnsorted
+	return supported && err == nil && (sorted || fitsInMemory), sorted
+}
+
+// A relocationStream returns relocations in the order of their offsets, and false after the last one.
+type relocationStream func() (relocation, bool)
+
+// streamRelocations reads relocations that are already sorted.
+func (f *File) streamRelocations(relas *Section) relocationStream {
+	in := bufio.NewReaderSize(f.Raw(relas), readChunk(relas.Size))
+	entry := make([]byte, f.relocationSize())
+	return func() (relocation, bool) {
+		_, err := io.ReadFull(in, entry)
+		return f.relocation(entry), err == nil
+	}
+}
+
+// sortRelocations loads all relocations. Those of one field keep their order, because they build on each other.
+func (f *File) sortRelocations(relas *Section) (relocationStream, error) {
+	var all []relocation
+	err := f.eachRelocation(relas, func(r relocation) { all = append(all, r) })
+	slices.SortStableFunc(all, func(a, b relocation) int { return cmp.Compare(a.offset, b.offset) })
+	return func() (next relocation, ok bool) {
+		if len(all) == 0 {
+			return next, false
+		}
+		next, all = all[0], all[1:]
+		return next, true
+	}, err
 }
 
 // symbolValues returns the values of the symbols that relas refers to.
@@ -59,38 +114,48 @@ func (f *File) symbolValues(relas *Section) []uint64 {
 		return nil
 	}
 	s := &f.Sections[relas.link]
-	if s.Type != SectionSymtab || s.Size/24 > maxSymbols {
+	entry, _, _ := f.symbolLayout()
+	if s.Type != SectionSymtab || s.Size/uint64(entry) > maxSymbols {
 		return nil
 	}
 	var values []uint64
-	if err := f.table("symbol table", s.Offset, s.Size/24, 24, func(b []byte) { values = append(values, f.Order.Uint64(b[8:])) }); err != nil {
+	err := f.table("symbol table", s.Offset, s.Size/uint64(entry), entry, func(b []byte) {
+		if f.Class == Class32 {
+			values = append(values, uint64(f.Order.Uint32(b[4:])))
+		} else {
+			values = append(values, f.Order.Uint64(b[8:]))
+		}
+	})
+	if err != nil {
 		return nil
 	}
 	return values
 }
 
-// relocated applies relas to body, the unpacked content of the section they belong to.
-func (f *File) relocated(body io.ReadCloser, relas *Section) io.ReadCloser {
-	return &relocator{
-		body: body, order: f.Order, types: dataRelocs[f.Machine], values: f.symbolValues(relas),
-		relas: bufio.NewReaderSize(f.Raw(relas), readChunk(relas.Size)), buf: make([]byte, 0, 64<<10),
+// openRelocated returns the unpacked content of s with the relocations of next, which come from relas.
+func (f *File) openRelocated(s, relas *Section, next relocationStream) (io.ReadCloser, error) {
+	body, _, err := f.Open(s)
+	if err != nil {
+		return nil, err
 	}
+	r := &relocator{body: body, order: f.Order, types: fixups[f.Machine], values: f.symbolValues(relas), next: next, buf: make([]byte, 0, 64<<10)}
+	r.pending, r.more = next()
+	return r, nil
 }
 
 // A relocator reads a section and fills in offsets on the way.
 type relocator struct {
-	body   io.ReadCloser
-	order  binary.ByteOrder
-	types  map[uint32]int
-	values []uint64
-	relas  io.Reader
-	rela   [24]byte // the next one, if held
-	held   bool
+	body    io.ReadCloser
+	order   binary.ByteOrder
+	types   map[uint32]fixup
+	values  []uint64
+	next    relocationStream
+	pending relocation // valid if more is set
+	more    bool
 
 	buf  []byte // from off on, relocated up to done
 	off  uint64
 	done int
-	err  error // of body
 }
 
 // Close implements io.Closer.
@@ -109,13 +174,13 @@ func (r *relocator) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// fill reads on and relocates all but the last 7 bytes, which the next relocation may
+// fill reads on and relocates all but the last bytes, which the next relocation may
 // share with what follows.
 func (r *relocator) fill() error {
 	have := len(r.buf)
 	n, err := io.ReadFull(r.body, r.buf[have:cap(r.buf)])
 	r.buf = r.buf[:have+n]
-	r.done = max(0, len(r.buf)-7)
+	r.done = max(0, len(r.buf)-maxField)
 	if err != nil {
 		if err == io.ErrUnexpectedEOF {
 			err = io.EOF
@@ -130,31 +195,13 @@ func (r *relocator) fill() error {
 
 // apply fills in what starts before done.
 func (r *relocator) apply() {
-	for {
-		if !r.held {
-			if _, err := io.ReadFull(r.relas, r.rela[:]); err != nil {
-				return
-			}
-			r.held = true
+	for ; r.more && r.pending.offset < r.off+uint64(r.done); r.pending, r.more = r.next() {
+		value := r.pending.addend
+		if int64(r.pending.symbol) < int64(len(r.values)) {
+			value += r.values[r.pending.symbol]
 		}
-		off, info, addend := r.order.Uint64(r.rela[:]), r.order.Uint64(r.rela[8:]), r.order.Uint64(r.rela[16:])
-		if off >= r.off+uint64(r.done) {
-			return
+		if r.pending.offset >= r.off {
+			r.types[r.pending.kind].apply(r.buf[r.pending.offset-r.off:], r.order, value)
 		}
-		r.held = false
-		if i := info >> 32; i < uint64(len(r.values)) {
-			addend += r.values[i]
-		}
-		r.put(int64(off-r.off), r.types[uint32(info)], addend)
-	}
-}
-
-func (r *relocator) put(at int64, size int, v uint64) {
-	switch {
-	case at < 0 || at+int64(size) > int64(len(r.buf)):
-	case size == 4:
-		r.order.PutUint32(r.buf[at:], uint32(v))
-	case size == 8:
-		r.order.PutUint64(r.buf[at:], v)
 	}
 }

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	maxNames = 10  // files that a group names
-	maxFound = 600 // bytes of the text about one file; a conflict with another package needs 400, and ends with the advice
+	maxGroups = 200 // beyond these, a code has only one more group
+	maxNames  = 10  // files that a group names
+	maxFound  = 600 // bytes of the text about one file; a conflict with another package needs 400, and ends with the advice
 )
 
 // Findings folds consequences into their causes, and groups the causes by severity and code. Its memory is bounded. The
@@ -28,10 +29,11 @@ type Findings struct {
 	counts map[catalog.Severity]int
 }
 
-// A group has the findings with one code and one severity.
+// A group has the findings with one code, severity and remedy.
 type group struct {
 	severity     catalog.Severity
 	label        string // the code, and what a policy did
+	remedy       string // see remedyOf
 	check        catalog.Check
 	advice       string
 	findings     int
@@ -74,10 +76,11 @@ func (a *Findings) addCause(c causes.Cause) {
 	}
 	a.counts[c.Severity]++
 	path, label, severity := c.Path, c.Label(), c.Worst()
-	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == severity && g.label == label })
+	remedy := a.remedyOf(c)
+	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == severity && g.label == label && g.remedy == remedy })
 	if i < 0 {
 		i = len(a.groups)
-		a.groups = append(a.groups, &group{severity: severity, label: label, check: checks()[c.Code], rank: c.Rank()})
+		a.groups = append(a.groups, &group{severity: severity, label: label, remedy: remedy, check: checks()[c.Code], rank: c.Rank()})
 	}
 	g := a.groups[i]
 	for _, f := range c.Consequences {
@@ -97,6 +100,16 @@ func (a *Findings) addCause(c causes.Cause) {
 		}
 		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(parts.Text), maxFound)})
 	}
+}
+
+// remedyOf returns the advice of a finding if it depends on the kind of file, without the command that accepts that file. Such
+// findings need separate groups, because the advice for an application can break firmware.
+func (a *Findings) remedyOf(c causes.Cause) string {
+	if len(a.groups) >= maxGroups || !validate.HasTrait(c.Code, validate.MissingLines|validate.Unserved|validate.ExplainsRank) {
+		return ""
+	}
+	remedy, _, _ := strings.Cut(c.Parts("").Advice, "`"+acceptCommand)
+	return remedy
 }
 
 func (g *group) addWaivable(c causes.Cause) {

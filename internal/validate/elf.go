@@ -39,6 +39,7 @@ type elfFacts struct {
 	splitUnits []uint64    // ids of the units of a .dwo or .dwp
 	dwo, dwp   bool
 	dart       bool // written by Dart's compiler
+	target     target
 }
 
 // elfMachine is what code is for.
@@ -201,7 +202,10 @@ func checkELF(s *subject) {
 		s.addObject("a kernel module fragment or GPU code without a build ID")
 		return
 	}
-	if err := f.CheckBounds(); err != nil {
+	if err := f.CheckBounds(); err != nil && f.OnlySegments() {
+		s.addSplitFirmware()
+		return
+	} else if err != nil {
 		s.damaged("ELF-TRUNC", err)
 		return
 	}
@@ -209,7 +213,7 @@ func checkELF(s *subject) {
 		s.damaged("ELF-HDR", err)
 	}
 	facts := &elfFacts{machine: machineOf(f), mini: f.MiniDebugInfo(), exe: f.Executable(), split: f.SplitDebug(),
-		debug: f.Debuginfo(), dwarf: f.DebugInfo() != nil, dwo: f.SplitUnits() != nil && !f.DWP(), dwp: f.DWP(), dart: f.Dart()}
+		debug: f.Debuginfo(), dwarf: f.DebugInfo() != nil, dwo: f.SplitUnits() != nil && !f.DWP(), dwp: f.DWP(), dart: f.Dart(), target: elfTarget(f)}
 	if text := f.Section(".text"); text != nil {
 		facts.text = &elfText{text.Addr, text.Size}
 	}
@@ -219,6 +223,14 @@ func checkELF(s *subject) {
 	s.checkLinks(f, facts)
 	s.checkDWARF(f, facts)
 	s.checkQuality(f, facts)
+}
+
+// addSplitFirmware reports a file that ends before its segments do, and that no debugger could request even if it were complete.
+// Qualcomm's .mdt files keep their segments in other files.
+func (s *subject) addSplitFirmware() {
+	const advice = "This is normal for vendor firmware that is split into several files; if it is your own binary, copy it from the build output again"
+	s.addWithAdvice(catalog.Warning, "ELF-TRUNC", 0, "its segments extend past the end of the file", advice)
+	s.addWithAdvice(catalog.Warning, "ELF-NOID", 0, "not served: no build ID", codeByID["ELF-NOID"].Advice)
 }
 
 const dartForAppleAdvice = "Push App.framework.dSYM from the Xcode archive instead, which has the same line information"

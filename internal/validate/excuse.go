@@ -32,7 +32,8 @@ func Excuse(findings []catalog.Finding, product string, waived bool) {
 		switch {
 		case reason == catalog.ExemptSystem && isWarning && reportsMissingLines(f.Code):
 			makeInfo(f, catalog.ReasonSystem)
-		case reason == catalog.ExemptWaiver && reportsGap(*f) && (isWarning || IsWaivableError(*f)):
+		case reason == catalog.ExemptWaiver && reportsGap(*f) && (isWarning || IsWaivableError(*f)),
+			reason == catalog.ExemptWaiver && isWarning && f.Code == "ELF-TRUNC": // see addSplitFirmware
 			makeInfo(f, catalog.ReasonWaiver)
 		}
 	}

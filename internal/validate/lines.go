@@ -114,7 +114,7 @@ func (s *subject) lacksIDForLines() bool {
 
 // requireID reports a file without an ID. It records no Need, because no other package can help.
 func (s *subject) requireID() {
-	advice := codeByID[s.missingIDCode()].Advice
+	advice := s.advice(s.missingIDCode())
 	s.addWithAdvice(catalog.Warning, CodeNoLines, 0, "debuggers cannot fetch line information for a file without a usable ID", advice)
 }
 
@@ -125,8 +125,8 @@ func (s *subject) addMissingLines(code, text string, cause catalog.Finding) {
 		s.addWithAdvice(catalog.Warning, code, 0, "no line information in a supported DWARF version", dwarf6Advice)
 		return
 	}
-	advice := codeByID[code].Advice
-	if code == CodeNoLines {
+	advice := s.advice(code)
+	if code == CodeNoLines && targetAdvice[s.target()][code] == "" {
 		advice = s.adviceOnLines(cause) + thirdPartyAdvice
 	}
 	s.addWithAdvice(catalog.Warning, code, 0, text, advice)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/breakpad"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/macho"
@@ -95,6 +96,9 @@ func oneLinkELF(a, b *input) bool {
 	if !ok {
 		return false
 	}
+	if len(x.Sections) == 0 || len(y.Sections) == 0 {
+		return sameLoadedCode(x, y, a, b)
+	}
 	p, q := programOf(x, a.size), programOf(y, b.size)
 	if len(p) > 0 && len(q) > 0 { // dwz changes the DWARF data of a program, too
 		alike := func(s, t *elf.Section) bool { return s.Addr == t.Addr && s.Size == t.Size }
@@ -108,6 +112,29 @@ func oneLinkELF(a, b *input) bool {
 		dx, dy = x.DebugInfo(), y.DebugInfo()
 	}
 	return dx != nil && dy != nil && equalSections(x, []*elf.Section{dx}, y, []*elf.Section{dy})
+}
+
+// sameLoadedCode compares two files of which at least one has lost its section headers, as sstrip does for OpenWrt.
+func sameLoadedCode(x, y *elf.File, a, b *input) bool {
+	if len(x.Sections) == 0 {
+		x, y, a, b = y, x, b, a
+	}
+	var code []symfile.Range
+	for _, s := range programOf(x, a.size) {
+		code = append(code, symfile.RangeAt(s.Addr, s.Size))
+	}
+	if len(x.Sections) == 0 {
+		code = x.SegmentCode()
+	}
+	left := uint64(min(a.size, b.size))
+	for _, r := range code {
+		p, q := x.LoadedBytes(r), y.LoadedBytes(r)
+		if r.Size() > left || p == nil || q == nil || !equalBut(p, q, 0) {
+			return false
+		}
+		left -= r.Size()
+	}
+	return len(code) > 0
 }
 
 // programOf returns the code of a program, or its data if it has no code. What chrpath and

@@ -22,6 +22,7 @@ type peFacts struct {
 
 	assembly   assemblyFacts
 	clrVersion string // see readCLRVersion
+	target     target
 }
 
 func identifyPE(r io.ReaderAt, size int64, name string) Identity {
@@ -115,13 +116,13 @@ func checkPE(s *subject) {
 	s.checkPETables(f)
 	s.checkPEManaged(f)
 	s.givesPE(f)
-	facts := &peFacts{clrVersion: s.readCLRVersion(f)}
+	facts := &peFacts{clrVersion: s.readCLRVersion(f), target: peTarget(f, s.Refs)}
 	if metadata, _ := f.Metadata(); metadata != nil {
 		facts.assembly = readAssemblyFacts(f, metadata)
 	}
 	s.facts = facts
 	repro := s.checkPEDebug(f, facts)
-	if f.Timestamp == 0 && !repro {
+	if f.Timestamp == 0 && !repro && !f.LinuxKernel() {
 		s.add("PE-TS0", f.HeaderOff+8, "timestamp 0, key %s", f.CodeID())
 	}
 	for _, sec := range f.Sections {

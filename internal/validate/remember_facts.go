@@ -26,6 +26,7 @@ type rememberedPE struct {
 	Embedded   bool
 	Assembly   assemblyFacts
 	CLRVersion string
+	Target     target
 }
 
 type rememberedPDB struct {
@@ -56,6 +57,7 @@ type rememberedELF struct {
 	SplitUnits                []uint64
 	SplitFile, SplitCollected bool // .dwo, .dwp
 	Dart                      bool
+	Target                    target
 }
 
 // freezeFacts reports false for facts that have no mirror.
@@ -66,7 +68,7 @@ func freezeFacts(facts any) (rememberedFacts, bool) {
 	case *symFacts:
 		return rememberedFacts{Sym: f}, true
 	case *peFacts:
-		return rememberedFacts{PE: &rememberedPE{f.records, f.checksums, f.embedded, f.assembly, f.clrVersion}}, true
+		return rememberedFacts{PE: &rememberedPE{f.records, f.checksums, f.embedded, f.assembly, f.clrVersion, f.target}}, true
 	case *pdbFacts:
 		return rememberedFacts{PDB: &rememberedPDB{f.id, f.compiler}}, true
 	case *portableFacts:
@@ -81,7 +83,7 @@ func freezeFacts(facts any) (rememberedFacts, bool) {
 		units := f.units
 		units.Faults = nil
 		return rememberedFacts{ELF: &rememberedELF{
-			f.machine, f.text, f.mini, f.build, f.exe, f.split, f.debug, f.dwarf, f.link, f.alt, units, f.splitUnits, f.dwo, f.dwp, f.dart,
+			f.machine, f.text, f.mini, f.build, f.exe, f.split, f.debug, f.dwarf, f.link, f.alt, units, f.splitUnits, f.dwo, f.dwp, f.dart, f.target,
 		}}, true
 	}
 	return rememberedFacts{}, false
@@ -93,7 +95,7 @@ func (r rememberedFacts) thaw() any {
 	case r.Sym != nil:
 		return r.Sym
 	case r.PE != nil:
-		return &peFacts{r.PE.Records, r.PE.Checksums, r.PE.Embedded, r.PE.Assembly, r.PE.CLRVersion}
+		return &peFacts{r.PE.Records, r.PE.Checksums, r.PE.Embedded, r.PE.Assembly, r.PE.CLRVersion, r.PE.Target}
 	case r.PDB != nil:
 		return &pdbFacts{r.PDB.ID, r.PDB.Compiler}
 	case r.Portable != nil:
@@ -113,6 +115,6 @@ func (r rememberedFacts) thaw() any {
 func (r *rememberedELF) thaw() *elfFacts {
 	return &elfFacts{
 		machine: r.Machine, text: r.Text, mini: r.Mini, build: r.Build, exe: r.Exe, split: r.Split, debug: r.Debug, dwarf: r.DWARF, link: r.Link, alt: r.Alt,
-		units: r.Units, splitUnits: r.SplitUnits, dwo: r.SplitFile, dwp: r.SplitCollected, dart: r.Dart,
+		units: r.Units, splitUnits: r.SplitUnits, dwo: r.SplitFile, dwp: r.SplitCollected, dart: r.Dart, target: r.Target,
 	}
 }

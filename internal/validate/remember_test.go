@@ -188,12 +188,12 @@ func TestRememberedPassedOver(t *testing.T) {
 // format has to be added to remember_facts.go, and here.
 func TestFactsHaveMirrors(t *testing.T) {
 	for facts, want := range map[any][]string{
-		validate.FactsPE:       {"records", "checksums", "embedded", "assembly", "clrVersion"},
+		validate.FactsPE:       {"records", "checksums", "embedded", "assembly", "clrVersion", "target"},
 		validate.FactsPDB:      {"id", "compiler"},
 		validate.FactsPortable: {"id"},
 		validate.FactsMachO:    {"slices", "dsym"},
 		validate.FactsSlice:    {"arch", "uuid", "dwarf", "debugMap"},
-		validate.FactsELF:      {"machine", "text", "mini", "build", "exe", "split", "debug", "dwarf", "link", "alt", "units", "splitUnits", "dwo", "dwp", "dart"},
+		validate.FactsELF:      {"machine", "text", "mini", "build", "exe", "split", "debug", "dwarf", "link", "alt", "units", "splitUnits", "dwo", "dwp", "dart", "target"},
 	} {
 		var got []string
 		for f := range reflect.TypeOf(facts).Elem().Fields() {

@@ -60,7 +60,7 @@ func (s *subject) add(code string, off int64, format string, args ...any) {
 // addAs is add with another severity than the table's.
 func (s *subject) addAs(sev catalog.Severity, code string, off int64, format string, args ...any) {
 	c := codeByID[code] // a code outside the table is a bug that tests find: it panics
-	advice := c.Advice
+	advice := s.advice(code)
 	if sev == catalog.Info && c.Severity != catalog.Info { // nothing is to be done
 		advice = ""
 	}

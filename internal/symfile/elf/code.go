@@ -1,6 +1,7 @@
 package elf
 
 import (
+	"io"
 	"strings"
 
 	"symkeep/internal/symfile"
@@ -20,6 +21,30 @@ func (f *File) Code() []symfile.Range {
 		}
 	}
 	return code
+}
+
+// SegmentCode returns the addresses of the executable segments, without the ELF header. It is for files that have no sections.
+func (f *File) SegmentCode() (code []symfile.Range) {
+	const executable = 1 // PF_X
+	header, _, _ := f.entrySizes()
+	for _, p := range f.Segments {
+		skipped := uint64(header) - min(p.Offset, uint64(header))
+		if p.Type == segLoad && p.Flags&executable != 0 && p.FileSize > skipped {
+			code = append(code, symfile.RangeAt(p.Addr+skipped, p.FileSize-skipped))
+		}
+	}
+	return code
+}
+
+// LoadedBytes returns what the file loads at a range of addresses, or nil if no segment contains all of it.
+func (f *File) LoadedBytes(r symfile.Range) *io.SectionReader {
+	for _, p := range f.Segments {
+		contains := r.Start >= p.Addr && r.End >= r.Start && r.End-p.Addr <= p.FileSize
+		if p.Type == segLoad && contains && f.fits(p.Offset, p.FileSize) {
+			return io.NewSectionReader(f.r, int64(p.Offset+r.Start-p.Addr), int64(r.Size()))
+		}
+	}
+	return nil
 }
 
 // EachFunction calls visit for the functions that the full symbol table defines. The error is the reader's.

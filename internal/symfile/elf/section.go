@@ -193,7 +193,7 @@ func (f *File) CheckBounds() error {
 		return nil
 	}
 	for i, p := range f.Segments {
-		if !f.fits(p.Offset, p.FileSize) {
+		if p.FileSize > 0 && !f.fits(p.Offset, p.FileSize) {
 			return truncated(fmt.Sprintf("segment %d", i), p.Offset, p.FileSize, f.size)
 		}
 	}

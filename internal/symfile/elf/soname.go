@@ -15,9 +15,24 @@ const (
 // Soname returns the name by which programs load a shared library. It is empty if the file has none, or if it cannot be read.
 // Source: System V ABI, "Dynamic Section".
 func (f *File) Soname() string {
-	dynamic, names := f.Section(".dynamic"), f.Section(".dynstr")
-	if dynamic == nil || names == nil {
+	names := f.Section(".dynstr")
+	offset, found := f.dynamicValue(tagSoname)
+	if !found || names == nil {
 		return ""
+	}
+	buf := make([]byte, symid.MaxName+1)
+	n, _ := f.Raw(names).ReadAt(buf, int64(offset))
+	if name, _, ended := bytes.Cut(buf[:n], []byte{0}); ended {
+		return string(name)
+	}
+	return ""
+}
+
+// dynamicValue returns the value of the first entry with a tag in the dynamic section.
+func (f *File) dynamicValue(tag uint64) (value uint64, found bool) {
+	dynamic := f.Section(".dynamic")
+	if dynamic == nil {
+		return 0, false
 	}
 	size, word := 8, f.Order.Uint64
 	if f.Class == Class32 {
@@ -25,15 +40,9 @@ func (f *File) Soname() string {
 	}
 	entries, _ := io.ReadAll(io.LimitReader(f.Raw(dynamic), maxDynamic))
 	for ; len(entries) >= 2*size && word(entries) != 0; entries = entries[2*size:] {
-		if word(entries) != tagSoname {
-			continue
+		if word(entries) == tag {
+			return word(entries[size:]), true
 		}
-		buf := make([]byte, symid.MaxName+1)
-		n, _ := f.Raw(names).ReadAt(buf, int64(word(entries[size:])))
-		if name, _, ended := bytes.Cut(buf[:n], []byte{0}); ended {
-			return string(name)
-		}
-		break
 	}
-	return ""
+	return 0, false
 }

@@ -146,11 +146,14 @@ func (f *File) Unused(e DebugEntry) bool {
 // subsystems of UEFI: applications, two kinds of drivers, and ROM images.
 const efiFirst, efiLast = 10, 13
 
+// UEFI reports whether the image is a UEFI application or driver.
+func (f *File) UEFI() bool { return f.Subsystem >= efiFirst && f.Subsystem <= efiLast }
+
 // NoID reports whether the record of e, whose type must be DebugCodeView, names no PDB by
 // design: EDK2 clears records in UEFI images, or leaves their id zero.
 // Source: tianocore/edk2, BaseTools/Source/C/GenFw, ZeroDebugData and WriteDebug64.
 func (f *File) NoID(e DebugEntry) bool {
-	if f.Subsystem < efiFirst || f.Subsystem > efiLast {
+	if !f.UEFI() {
 		return false
 	}
 	off, err := f.data(e)

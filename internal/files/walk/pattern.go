@@ -65,7 +65,7 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	if err != nil {
 		return err
 	}
-	w.only = pattern
+	w.only, w.top = pattern, real
 	err = w.dir(arg, real, "", arg)
 	w.only = nil
 	if err != nil || pattern.used.Load() {
@@ -74,11 +74,16 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	return fmt.Errorf("%s: the pattern matches no files or directories: %w", pattern.text, ErrUsage)
 }
 
-// follows reports whether f is a link to a folder that the pattern of the PATH names.
-func (w *walker) follows(f File, e fs.DirEntry) bool {
-	if w.only == nil || !localpath.IsLink(e.Type()) || strings.Count(f.rel, "/") >= w.only.depth() {
-		return false
+// follows reports whether l is a link to a folder that the pattern of the PATH names, and returns the path by which to open it.
+func (w *walker) follows(l link, e fs.DirEntry) (target string, ok bool) {
+	if w.only == nil || !localpath.IsLink(e.Type()) || strings.Count(l.rel, "/") >= w.only.depth() {
+		return "", false
 	}
-	fi, err := os.Stat(f.Local)
-	return err == nil && fi.IsDir()
+	inImage, err := imageTarget(l.real, l.top)
+	if err != nil {
+		return "", false
+	}
+	target = cmp.Or(inImage, l.Local)
+	fi, err := os.Stat(target)
+	return target, err == nil && fi.IsDir()
 }

@@ -3,6 +3,7 @@
 package walk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,16 +32,25 @@ type File struct {
 	root string // absolute path of the folder to which rel is relative
 }
 
+// A link is a symbolic link that a directory held.
+type link struct {
+	File
+	real string // canonical, except for the last element
+	top  string // canonical path of the PATH argument
+}
+
 // A walker collects files below PATH arguments. A directory is read in the order
 // of names. A symbolic link to a file counts as the file, once; one to a directory
-// is not followed, so that there are no loops and no way out of a build tree.
+// is not followed, so that there are no loops and no way out of a build tree. Links in a root
+// file system stay inside it: see imageTarget.
 type walker struct {
 	skipped func(path, why string)
 	failed  func(path string, err error) // nil if a folder that cannot be read ends the walk
 	exclude *Exclusion
 	only    *glob // of the PATH that is read now; nil if it has no wildcards
 	files   []File
-	links   []File          // to be resolved once all real files are known
+	top     string          // canonical path of the PATH that is read now
+	links   []link          // to be resolved once all real files are known
 	byReal  map[string]int  // canonical local path -> index in files
 	without map[string]bool // canonical local paths of what is excluded
 	folders map[string]bool // canonical paths of the folders that were read; only Readable needs them
@@ -95,7 +105,11 @@ func (w *walker) argument(arg string) error {
 	if strings.TrimSpace(arg) == "" {
 		return fmt.Errorf("PATH is empty, expected a file or directory: %w", ErrUsage)
 	}
-	fi, err := os.Stat(arg)
+	local, err := followArgument(arg)
+	if err != nil {
+		return fmt.Errorf("%s is %v: pass its directory, or the file that you mean: %w", arg, err, ErrUsage)
+	}
+	fi, err := os.Stat(local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s: no such file or directory: %w", arg, ErrUsage)
@@ -104,18 +118,19 @@ func (w *walker) argument(arg string) error {
 	case !fi.IsDir() && !localpath.IsFile(fi):
 		return fmt.Errorf("%s is %s, expected a file or directory: %w", arg, modeName(fi.Mode()), ErrUsage)
 	}
-	real, err := localpath.Real(arg)
+	real, err := localpath.Real(local)
 	if err != nil {
 		return err
 	}
 	if fi.IsDir() {
-		return w.dir(arg, real, "", arg)
+		w.top = real
+		return w.dir(local, real, "", arg)
 	}
 	abs, err := filepath.Abs(arg) // for the name of an argument such as ".." or "."
 	if err != nil {
 		return err
 	}
-	f := File{Local: arg, rel: container.UTF8Name(filepath.Base(abs)), arg: arg, root: absolute(filepath.Dir(abs)), Explicit: true}
+	f := File{Local: local, rel: container.UTF8Name(filepath.Base(abs)), arg: arg, root: absolute(filepath.Dir(abs)), Explicit: true}
 	switch {
 	case !w.exclude.has(f.root, f.rel):
 		w.add(f, real)
@@ -123,6 +138,20 @@ func (w *walker) argument(arg string) error {
 		w.without[real] = true
 	}
 	return nil
+}
+
+// followArgument returns the path by which to open an argument, which may be a link in a root file system.
+func followArgument(arg string) (string, error) {
+	dir, name := filepath.Split(strings.TrimRight(arg, "/"))
+	info, err := os.Lstat(dir + name)
+	if err != nil || !localpath.IsLink(info.Mode()) {
+		return arg, nil
+	}
+	if dir, err = localpath.Real(dir + "."); err != nil {
+		return arg, nil
+	}
+	target, err := imageTarget(filepath.Join(dir, name), dir)
+	return cmp.Or(target, arg), err
 }
 
 // dir reads one directory. real is its canonical path, rel its path inside arg.
@@ -144,7 +173,7 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		if e.IsDir() {
 			path += "/"
 		}
-		linked := w.follows(f, e)
+		target, linked := w.follows(link{f, entryReal, w.top}, e)
 		if w.only != nil && !w.only.match(path) && !((e.IsDir() || linked) && w.only.reaches(f.rel)) {
 			continue
 		}
@@ -154,9 +183,9 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		}
 		switch mode := e.Type(); {
 		case linked:
-			target, err := localpath.Real(f.Local)
+			targetReal, err := localpath.Real(target)
 			if err == nil {
-				err = w.dir(f.Local, target, f.rel, arg)
+				err = w.dir(target, targetReal, f.rel, arg)
 			}
 			if err != nil {
 				return err
@@ -168,7 +197,7 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		case localpath.IsFileEntry(f.Local, mode):
 			w.add(f, entryReal)
 		case localpath.IsLink(mode):
-			w.links = append(w.links, f)
+			w.links = append(w.links, link{f, entryReal, w.top})
 		default:
 			w.skipped(f.rel, modeName(mode))
 		}
@@ -186,7 +215,14 @@ var ErrLinkedFolder = errors.New("a symbolic link to a directory: pass the direc
 
 // link resolves a symbolic link that a directory held. One to something excluded is passed
 // over, as is one that leads nowhere, unless its name says that a symbol file is missing.
-func (w *walker) link(f File) error {
+func (w *walker) link(l link) error {
+	f := l.File
+	inImage, err := imageTarget(l.real, l.top)
+	if err != nil {
+		w.skipped(f.rel, err.Error())
+		return nil
+	}
+	f.Local = cmp.Or(inImage, f.Local)
 	fi, err := os.Stat(f.Local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
@@ -200,7 +236,7 @@ func (w *walker) link(f File) error {
 	case fi.IsDir():
 		w.skipped(f.rel, ErrLinkedFolder.Error())
 		if target, _ := localpath.Real(f.Local); w.failed != nil && !w.folders[target] {
-			w.failed(f.Local, ErrLinkedFolder)
+			w.failed(l.Local, ErrLinkedFolder)
 		}
 		return nil
 	case !localpath.IsFile(fi):

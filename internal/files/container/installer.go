@@ -48,6 +48,8 @@ var unopened = []signature{
 	{1024, "\xe2\xe1\xf5\xe0", "an EROFS image"}, {1024, "\x10\x20\xf5\xf2", "an F2FS image"}, {65600, "_BHRfS_M", "a Btrfs image"},
 	{0, "XFSB\x00", "an XFS image"}, {0, "\x45\x3d\xcd\x28", "a cramfs image"}, {0, "UBI#\x01", "a UBI image"},
 	{0, "\x31\x18\x10\x06", "a UBIFS image"}, {0, "\x85\x19\x03\x20", "a JFFS2 image"}, {0, "\x85\x19\x01\xe0", "a JFFS2 image"},
+	{0, "\x19\x85\x20\x03", "a JFFS2 image"}, {0, "\x19\x85\xe0\x01", "a JFFS2 image"}, {0, "\x28\xcd\x3d\x45", "a cramfs image"},
+	{0, "-rom1fs-\x00", "a romfs image"}, {0, "VNDRBOOT", "an Android image"},
 	{0, "sqsh\x00", "an old squashfs image"}, {0, "DWARFS\x02", "a DwarFS image"}, {0, "LUKS\xba\xbe", "an encrypted disk image"},
 	{0, "\x27\x05\x19\x56", "a U-Boot image"}, {0, "\x3a\xff\x26\xed", "an Android image"}, {0, "ANDROID!", "an Android image"},
 	{0, "QFI\xfb", "a virtual disk"}, {0, "KDMV", "a virtual disk"}, {0, "vhdxfile", "a virtual disk"},
@@ -91,7 +93,7 @@ func (w *walk) installer() func(*walk) error {
 		if open := w.dotnetBundle(); open != nil {
 			return open
 		}
-		kind = w.payloadKind(p)
+		kind = cmp.Or(w.bootImageKind(), w.payloadKind(p))
 	default:
 		kind = w.dataKind(head)
 	}
@@ -118,6 +120,9 @@ func (w *walk) dataKind(head []byte) string {
 		if w.has(s.at, s.magic) {
 			return s.kind
 		}
+	}
+	if kind := w.bootImageKind(); kind != "" {
+		return kind
 	}
 	switch {
 	case w.size%512 == 0 && w.size > 64<<10 && w.has(510, "\x55\xaa"):

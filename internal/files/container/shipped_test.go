@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"symkeep/internal/files/container"
+	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/testenv/tooltest"
 )
 
@@ -172,6 +173,11 @@ func TestIsInstaller(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	at := func(offset int, magic string) string {
+		return string(make([]byte, offset)) + magic + string(make([]byte, 100))
+	}
+	kernel := symfiletest.PE{}.Bytes()
+	copy(kernel[0x38:], "RSC\x05")
 	for _, tt := range []struct {
 		name, content string
 		want          bool
@@ -189,6 +195,16 @@ func TestIsInstaller(t *testing.T) {
 		{"shop", "\x78\x01koly\x00\x00\x00\x04" + strings.Repeat("\x00", 504), true},
 		{"cut.DMG", "\x78\x01", true},
 		{"empty.snap", "", true},
+		{"Image", at(0x38, "ARM\x64"), true},
+		{"zImage", at(0x24, "\x18\x28\x6f\x01"), true},
+		{"bzImage", at(0x202, "HdrS"), true},
+		{"vmlinuz", string(kernel), true},
+		{"app.exe", string(symfiletest.PE{}.Bytes()), false},
+		{"rootfs", at(0, "\x19\x85\x20\x03"), true},
+		{"fitImage", "\xd0\x0d\xfe\xed" + at(100, "\x00\x00\x00\x01images\x00"), true},
+		{"board.dtb", "\xd0\x0d\xfe\xed" + at(100, "\x00\x00\x00\x01cpus\x00"), false},
+		{"sysupgrade.bin", at(70001, "hsqs") + string(squashfsOf(t, tree[2:], "")), true},
+		{"loader.bin", at(70001, "hsqs"), false},
 	} {
 		src := container.Source{ReaderAt: strings.NewReader(tt.content), Size: int64(len(tt.content)), Name: tt.name}
 		if got, err := container.IsInstaller(t.Context(), src); got != tt.want || err != nil {

@@ -75,14 +75,18 @@ func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 	if err != nil {
 		return err
 	}
-	var fit []string
+	var fit, atZero []string
 	for _, p := range programs {
 		files, err := j.Open(ctx, p.keys)
 		if err != nil {
 			return err
 		}
-		if j.covers(files, index) {
-			fit = append(fit, path.Base(p.first.File.Path))
+		switch name := path.Base(p.first.File.Path); {
+		case !j.covers(files, index):
+		case files.Base() == 0: // as in every position-independent executable
+			atZero = append(atZero, name)
+		default:
+			fit = append(fit, name)
 		}
 		files.Close()
 	}
@@ -92,6 +96,8 @@ func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 		m.Problem = unnamed + "no product or version was specified"
 	case !whole:
 		m.Problem = unnamed + "the selected version contains too many files to search" + choose
+	case len(fit) == 0 && len(atZero) > 0:
+		m.Problem = unnamed + atZero[0] + " contains them only if it runs at address 0, as firmware may" + choose
 	case len(fit) == 0:
 		m.Problem = unnamed + "no executable in the selected version contains these addresses"
 	case len(fit) > 1:
@@ -128,7 +134,7 @@ func (j *job) programs() (builds []build, whole bool, err error) {
 	return builds, true, nil
 }
 
-// covers reports whether a program with fixed addresses has code at most frames of a module. A damaged stack may have other addresses.
+// covers reports whether a program that is loaded at its link address has code at most frames of a module. A damaged stack may have other addresses.
 func (j *job) covers(files Module, module int) bool {
 	balance, ranges, base := 0, codeRanges(files), files.Base()
 	for _, t := range j.crash.Threads {
@@ -143,5 +149,5 @@ func (j *job) covers(files Module, module int) bool {
 			}
 		}
 	}
-	return base != 0 && balance > 0
+	return balance > 0
 }

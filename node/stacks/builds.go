@@ -31,6 +31,7 @@ const (
 // A build has the files of a module that belong to one link.
 type build struct {
 	id      string
+	aliases []string // see aliasesOf
 	first   api.ModuleBuild
 	keys    []api.ModuleKey
 	stamp   uint32 // of its Windows image, or 0 if no file tells
@@ -240,9 +241,13 @@ func addBuilds(builds []build, files []view.Build, system api.SystemInfo) []buil
 				continue
 			}
 			id := cmp.Or(ids.DebugID, ids.CodeID)
-			at := slices.IndexFunc(builds, func(b build) bool { return b.id == id })
+			aliases := aliasesOf(f.File, id)
+			at := slices.IndexFunc(builds, func(b build) bool { return slices.Contains(aliases, b.id) || slices.Contains(b.aliases, id) })
 			if at < 0 {
 				at, builds = len(builds), append(builds, build{id: id, first: describeBuild(f, ids)})
+			}
+			if len(aliases) > len(builds[at].aliases) {
+				builds[at].aliases = aliases
 			}
 			builds[at].paths = append(builds[at].paths, pushedPath{f.Package.ID, f.File.Path})
 			builds[at].stamp = cmp.Or(builds[at].stamp, stampOf(f.File))
@@ -254,6 +259,18 @@ func addBuilds(builds []build, files []view.Build, system api.SystemInfo) []buil
 		}
 	}
 	return builds
+}
+
+// aliasesOf returns the IDs that stand for the same build as id. An ELF file is always one build, but a big-endian file has a debug ID
+// in each byte order, because tools disagree on which to use.
+func aliasesOf(f catalog.File, id string) (aliases []string) {
+	if f.Kind != catalog.KindELF {
+		return []string{id}
+	}
+	for _, ids := range f.IDs {
+		aliases = append(aliases, cmp.Or(ids.DebugID, ids.CodeID))
+	}
+	return aliases
 }
 
 // describeBuild returns one architecture of a file, as answers list it.

@@ -72,6 +72,18 @@ func TestABISelectsBuild(t *testing.T) {
 	}
 }
 
+func TestBigEndianFileIsOneBuild(t *testing.T) {
+	app := file("1", "app", catalog.KindELF, "mips", 1)
+	swapped := app.File.IDs[0]
+	swapped.DebugID = fmt.Sprintf("%032X1", 2)
+	app.File.IDs = append(app.File.IDs, swapped)
+	s, err := cluster{files: files{app}}.stacks(t, api.Crash{Product: "shop", Version: "1",
+		Modules: []api.CrashModule{{Name: "app"}}, Threads: []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 16}}}}})
+	if err != nil || s.Modules[0].CodeID != swapped.BuildID {
+		t.Errorf("modules %+v, %v, want the build %s", s.Modules, err, swapped.BuildID)
+	}
+}
+
 func TestProductWithoutVersion(t *testing.T) {
 	for version, want := range map[string]string{"1": "the crash does not include the module's ID, and no version was specified", "": "no symbols uploaded"} {
 		s, err := cluster{files: files{file(version, "app.pdb", catalog.KindPDB, "x64", 1)}}.stacks(t, api.Crash{Product: "shop",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,7 @@ func (f *search) writeBuilds(name string, page api.ModulePage) error {
 		for _, id := range b.File.IDs {
 			ids = append(ids, cmp.Or(id.BuildID, id.DebugID, id.CodeID))
 		}
-		rows = append(rows, []string{render.PackageID(w, b.Package), render.State(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(ids, " ")})
+		rows = append(rows, []string{render.PackageID(w, b.Package), render.State(b.State), b.Product, b.Version, b.File.Arch, render.When(w, b.OpenedAt, now), strings.Join(slices.Compact(ids), " ")})
 		for _, p := range b.Also {
 			rows = append(rows, []string{render.PackageID(w, p.Package), string(catalog.StateGood), p.Product, p.Version, b.File.Arch, render.When(w, p.Package.Time(), now), "the same file"})
 		}

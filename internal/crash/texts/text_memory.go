@@ -2,6 +2,7 @@ package texts
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -124,7 +125,7 @@ func (t *crashText) endProcess() {
 	const noBase = "the input does not include the base address of a module in the stack trace: "
 	t.resolveSigned()
 	m := t.memory
-	regions := newRegionIndex(m.regions)
+	regions, bareMetal := newRegionIndex(m.regions), t.mayBeBareMetal()
 	for _, at := range m.waiting {
 		f := &t.crash.Threads[at.thread].Frames[at.frame]
 		r, found := regions.at(f.Offset)
@@ -134,6 +135,8 @@ func (t *crashText) endProcess() {
 			t.placeIn(r, f, f.Offset)
 		case isFixed(f.Offset):
 			f.Module, f.Linked = t.moduleIndex(elfModule(cmp.Or(at.path, m.program, api.UnnamedProgram), ""), 0, 0), true
+		case bareMetal && f.Offset > 0:
+			t.lacks(outsideFixed)
 		case f.Offset >= endOfFixed && loaded.IsVendorModule(at.path):
 			t.note(noBase + at.advice)
 		case f.Offset >= endOfFixed:
@@ -144,6 +147,22 @@ func (t *crashText) endProcess() {
 	}
 	t.doubtFileless(m.waiting)
 	t.memory = memory{}
+}
+
+const outsideFixed = "absolute addresses are resolved only between 64 KiB and 1 GiB: for firmware or a kernel, load its ELF file in gdb " +
+	"and repeat the backtrace; for a process, add the output of `info files` from the same gdb session"
+
+// mayBeBareMetal reports whether the waiting frames may be from gdb's backtrace of firmware or a kernel, which have no memory map.
+func (t *crashText) mayBeBareMetal() bool {
+	const endOf32Bits, firstKernelAddress = 1 << 32, 0xff00 << 48
+	m := &t.memory
+	if m.program != "" || len(m.regions) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(m.waiting, func(at waitingFrame) bool {
+		address := t.crash.Threads[at.thread].Frames[at.frame].Offset
+		return at.advice != gdbAdvice || at.path != "" || address >= endOf32Bits && address < firstKernelAddress
+	})
 }
 
 // placeIn sets the module and offset of a frame whose address is in r.

@@ -45,6 +45,7 @@ type subject struct {
 	kind tools.Kinds // 0 if no tool opens it
 	path string      // that tools open; empty for ids, and past maxCommands
 	dir  string      // see byName
+	arch string      // of a core dump or program
 }
 
 // maxCommands bounds the files that get commands, because a packed dump needs an unpacked copy for them.
@@ -163,7 +164,7 @@ func (r *reader) read(from inputs.File, name string) error {
 	case len(keys.Modules) == 0:
 		return r.readText(from, keys.Queries)
 	}
-	s := &subject{name: from.Name, process: true, kind: kindOf(f.Format, keys.Profile)}
+	s := &subject{name: from.Name, process: true, kind: kindOf(f.Format, keys.Profile), arch: f.Arch}
 	for _, m := range keys.Modules {
 		s.modules = append(s.modules, dumpModule(m, f.Format))
 	}
@@ -194,7 +195,7 @@ func (r *reader) addProgram(from inputs.File, f *file) (err error) {
 	if err != nil || !from.Named {
 		return err
 	}
-	r.loose.kind = tools.Program
+	r.loose.kind, r.loose.arch = tools.Program, f.Arch
 	return r.locate(r.loose, from)
 }
 

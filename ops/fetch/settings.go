@@ -72,7 +72,7 @@ func (f *folder) commands(subjects []*subject) (blocks []tools.Block, _ error) {
 			continue
 		}
 		stem := path.Join(scriptDir, path.Base(s.byName()))
-		for _, c := range (tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Program: f.program(s), Stem: f.path(stem)}).Commands(shell) {
+		for _, c := range (tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Program: f.program(s), Arch: s.arch, Stem: f.path(stem)}).Commands(shell) {
 			err := os.MkdirAll(f.path(scriptDir), 0o777)
 			if err == nil && c.Script != "" {
 				err = f.write(stem+"."+c.Tool, c.Script)

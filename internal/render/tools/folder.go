@@ -2,6 +2,7 @@ package tools
 
 import (
 	"cmp"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -53,6 +54,7 @@ type Input struct {
 	Kind    Kinds
 	Path    string // satisfies IsPrintable
 	Program string // the executable that produced a core dump; may be empty
+	Arch    string // of a core dump or program; empty if it is unknown
 	Stem    string // a path to which commands add an extension for their own files
 }
 
@@ -135,7 +137,25 @@ func gdbBlocks(f Folder) []Block {
 }
 
 func gdbCommand(in Input) []step {
-	return singleStep(append([]string{"gdb", "-ix", in.Stem + ".gdb"}, in.target()...)...)
+	return singleStep(append([]string{gdbName(in.Arch), "-ix", in.Stem + ".gdb"}, in.target()...)...)
+}
+
+// nativeArchs lists the architectures that the gdb package of Debian and Ubuntu supports, by GOARCH.
+var nativeArchs = map[string][]string{"amd64": {"x64", "x86", "x32"}, "arm64": {"arm64", "arm"}}
+
+// gdbName returns the name of a gdb on this machine that can read an architecture. Debian's plain gdb opens the core dump of another one,
+// but shows no frames.
+func gdbName(arch string) string {
+	const multiarch = "gdb-multiarch"
+	if arch == "" || slices.Contains(nativeArchs[runtime.GOARCH], arch) {
+		return "gdb"
+	}
+	_, notInstalled := exec.LookPath(multiarch)
+	_, notDebian := os.Stat("/etc/debian_version")
+	if notInstalled != nil && notDebian != nil {
+		return "gdb"
+	}
+	return multiarch
 }
 
 // target returns the arguments by which gdb and lldb open an input. lldb 21 may hang if it has to find the program itself.

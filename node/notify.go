@@ -170,6 +170,9 @@ func (n *Node) describeNotice(x catalog.Notice) api.QueuedNotice {
 		q.About = fmt.Sprintf("%d cleared alarms", len(x.Cleared))
 	} else if p, err := n.fsm.Package(x.Package); err == nil {
 		q.About = p.Product + " " + p.Version
+		if x.Kind == catalog.NoticeStatus {
+			q.About = "commit status of " + q.About
+		}
 	}
 	return q
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -14,7 +15,6 @@ import (
 	"symkeep/node/explain"
 	"symkeep/node/internal/releases"
 	"symkeep/raftfsm"
-	"symkeep/raftfsm/schema"
 )
 
 // newNotifier makes the worker that tells people of verdicts while this node leads.
@@ -22,7 +22,8 @@ func (n *Node) newNotifier(cluster catalog.ClusterID) (*notify.Worker, error) {
 	cfg := notify.DefaultConfig()
 	cfg.Cluster = cluster
 	return notify.NewWorker(cfg, notify.Deps{
-		Outbox: outbox{n}, Relay: n.relay, Secrets: notify.SecretFile(n.cfg.NotifySecretsFile), Jitter: rand.Float64, Node: n.members.NameOf, Log: n.log,
+		Outbox: outbox{n}, Packages: notifiedPackages{n},
+		Relay: n.relay, Secrets: notify.SecretFile(n.cfg.NotifySecretsFile), Jitter: rand.Float64, Node: n.members.NameOf, Log: n.log,
 		Alarm: func(ctx context.Context, code catalog.AlarmCode, text string) error {
 			return n.alarms.Raise(ctx, code, fmt.Sprintf("node %s: %s", n.name, text))
 		},
@@ -62,48 +63,19 @@ func (o outbox) URL(ctx context.Context) string {
 
 func (o outbox) Alarms() []catalog.Alarm { return o.n.fsm.Alarms() }
 
-func (o outbox) Unsent(context.Context) ([]catalog.Notice, error) {
-	return o.n.fsm.Notices(catalog.NoticePending, schema.MaxScan)
-}
-
-func (o outbox) Platforms(_ context.Context, p catalog.Package) ([]string, error) {
-	return releases.Platforms(o.n.fsm, p)
-}
-
 func (o outbox) HasRules() bool { return o.n.fsm.FeatureLevel() >= raftfsm.FeatureRules }
 
 func (o outbox) Retries() uint64 { return o.n.fsm.NoticeRetries() }
 
-// Pending returns the notices that are due by cluster time.
-func (o outbox) Pending(_ context.Context, limit int, skip func(seq uint64) bool) ([]catalog.Notice, error) {
-	return o.n.fsm.DueNotices(limit, skip)
+func (o outbox) ClusterTime() catalog.ClusterTime { return o.n.fsm.ClusterTime() }
+
+func (o outbox) NoticesAfter(seq uint64, limit int) ([]catalog.Notice, error) {
+	return o.n.fsm.NoticesAfter(seq, limit)
 }
 
-// AnyLater first catches up, because a leader that was suspended may not know yet that another node has replaced it.
-func (o outbox) AnyLater(ctx context.Context, seq uint64, match func(catalog.Notice, catalog.Package) bool) (bool, error) {
-	if err := o.n.leader.ConfirmApplied(ctx); err != nil {
-		return false, err
-	}
-	return o.n.fsm.AnyLaterNotice(seq, match)
-}
+func (o outbox) Notice(seq uint64) (catalog.Notice, error) { return o.n.fsm.Notice(seq) }
 
-func (o outbox) FixesFailure(ctx context.Context, p catalog.Package) (bool, error) {
-	return o.n.releases.FixesFailure(ctx, p)
-}
-
-func (o outbox) FailureNeedsAction(ctx context.Context, p catalog.Package) (bool, error) {
-	return o.n.releases.FailureNeedsAction(ctx, p)
-}
-
-func (o outbox) Package(_ context.Context, id catalog.PackageID) (catalog.Package, error) {
-	p, err := o.n.fsm.Package(id)
-	p.Reason = explain.PackageReason(o.n.fsm, p)
-	return p, err
-}
-
-func (o outbox) Files(_ context.Context, id catalog.PackageID, first, limit int) ([]catalog.File, error) {
-	return o.n.fsm.Files(id, first-1, limit)
-}
+func (o outbox) CatchUp(ctx context.Context) error { return o.n.leader.ConfirmApplied(ctx) }
 
 func (o outbox) Mark(ctx context.Context, m notify.Mark) error {
 	if m.State == catalog.NoticeSent {
@@ -113,8 +85,48 @@ func (o outbox) Mark(ctx context.Context, m notify.Mark) error {
 	if o.n.fsm.FeatureLevel() >= raftfsm.FeatureAccess { // below it only this leader knows who was told
 		cmd.Told = m.Told
 	}
+	if o.n.fsm.FeatureLevel() >= raftfsm.FeatureRecords {
+		cmd.Fixes = m.Fixes
+	}
 	_, err := o.n.leader.Propose(ctx, cmd)
 	return err
+}
+
+// notifiedPackages gives the notifier the packages that notices are about.
+type notifiedPackages struct{ n *Node }
+
+func (o notifiedPackages) Subject(n catalog.Notice) (catalog.NoticeSubject, error) {
+	subject, err := o.n.fsm.NoticeSubject(n)
+	if err != nil || n.Kind != catalog.NoticeStuck {
+		return subject, err
+	}
+	if subject.State == catalog.StateStuck && !subject.Retried { // only then is the advice still true
+		subject.Reason = explain.PackageReason(o.n.fsm, subject.Package)
+	}
+	for _, m := range o.n.fsm.Members() {
+		subject.Reason = strings.ReplaceAll(subject.Reason, string(m.ID), m.Name)
+	}
+	return subject, nil
+}
+
+func (o notifiedPackages) Files(n catalog.Notice, first, limit int) ([]catalog.File, error) {
+	return o.n.fsm.NoticeFiles(n, first-1, limit)
+}
+
+func (o notifiedPackages) Platforms(p catalog.Package) ([]string, error) {
+	return releases.Platforms(o.n.fsm, p)
+}
+
+func (o notifiedPackages) FixedFailure(ctx context.Context, p catalog.Package) (catalog.Fix, error) {
+	return o.n.releases.FixedFailure(ctx, p)
+}
+
+func (o notifiedPackages) FailureNeedsAction(ctx context.Context, p catalog.Package) (bool, error) {
+	return o.n.releases.FailureNeedsAction(ctx, p)
+}
+
+func (o notifiedPackages) CommitStatus(ctx context.Context, p catalog.Package, commit string, shares func(catalog.Package) bool) (catalog.Notice, error) {
+	return o.n.releases.CommitStatus(ctx, p, commit, shares)
 }
 
 const notifySetupPoll = 10 * time.Second

@@ -35,15 +35,15 @@ func alarmsOf(n catalog.Notice) []catalog.ClearedAlarm {
 func (w *Worker) alarmMessage(ctx context.Context, j job) alarmMessage {
 	nameOf := func(id catalog.NodeID) string {
 		switch {
-		case j.testNode != "":
-			return j.testNode
+		case j.test != nil:
+			return j.test.node
 		case w.Node != nil:
 			return w.Node(id)
 		}
 		return string(id)
 	}
 	m := newAlarmMessage(w.cluster(ctx), j.notice, w.Outbox.Alarms(), nameOf)
-	m.test = j.testNode != ""
+	m.test = j.test != nil
 	return m
 }
 
@@ -89,6 +89,8 @@ func (m alarmMessage) title() string {
 	switch {
 	case m.test:
 		return "[test] ALARM " + first.label()
+	case !m.isCleared() && !first.Active:
+		return "ALARM " + first.label() + " (already cleared)"
 	case !m.isCleared():
 		return "ALARM " + first.label()
 	case len(m.alarms) == 1:

@@ -83,7 +83,7 @@ func TestWorkerSendsAlarms(t *testing.T) {
 	n := alarmNotice(catalog.AlarmBitRot, "2 copies were damaged")
 	empty := alarmNotice(catalog.AlarmBitRot, "")
 	empty.Seq, empty.Alarm = 78, nil
-	o.notices = append(o.notices, n, empty)
+	o.notices, o.active = append([]catalog.Notice{n, empty}, o.notices...), []catalog.Alarm{*n.Alarm}
 	start(t, o, relay(t, s, "smtp://%s", ""), nil)
 	o.settle(t)
 	subjects := map[string]bool{}
@@ -97,7 +97,7 @@ func TestWorkerSendsAlarms(t *testing.T) {
 	if !subjects["[symkeep] ALARM bit-rot on node-2"] {
 		t.Errorf("subjects are %v, want one of the alarm", subjects)
 	}
-	if o.notices[1].State != catalog.NoticeSent || o.notices[2].State != catalog.NoticeDropped {
-		t.Errorf("notices are %+v, want the alarm sent and the empty one dropped", o.notices[1:])
+	if o.notices[0].State != catalog.NoticeSent || o.notices[1].State != catalog.NoticeDropped {
+		t.Errorf("notices are %+v, want the alarm sent and the empty one dropped", o.notices[:2])
 	}
 }

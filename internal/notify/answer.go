@@ -113,8 +113,10 @@ func answerOf(err error) Answer {
 	return Answer{}
 }
 
-// isAboutToken reports whether requests for all other repositories would fail in the same way.
-func isAboutToken(err error) bool {
-	a := answerOf(err)
-	return a.limited || a.Status == http.StatusUnauthorized || errors.Is(err, ErrNoSecret)
+// sharedError returns err if requests for all other repositories with this token would fail in the same way, and otherwise nil.
+func sharedError(err error) error {
+	if a := answerOf(err); a.limited || a.Status == http.StatusUnauthorized || errors.Is(err, ErrNoSecret) {
+		return err
+	}
+	return nil
 }

@@ -1,9 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"errors"
 	"net/textproto"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +20,7 @@ type channel struct {
 
 var (
 	channelMail = channel{target: "mail"}
-	noChannel   = channel{target: "nobody"} // for a notice without recipients, which only has to be recorded
+	noChannel   = channel{target: "nobody"} // for a notice that only has to be recorded
 )
 
 func ruleTarget(r catalog.NotifyRule) string { return "rule " + r.Name }
@@ -39,23 +39,24 @@ func (c channel) shared() channel { return channel{token: c.token} }
 // A channelState decides which notices may be sent on one channel now. While the receiver accepts notices,
 // several are sent at the same time. Otherwise one notice at a time tests whether the receiver works again.
 type channelState struct {
-	busy         map[uint64]bool // notices that are being sent, by Seq
-	works        bool            // the receiver accepted or refused the last notice; false at the start
-	failures     int             // number of failures since then
-	again        time.Time       // time of the next test
-	tried        uint64          // the notice of the last test
-	answered     bool            // the receiver answered this notice, so the next test uses another notice
-	probeTimeout time.Duration   // how long to wait for a test before another notice tests the receiver
-	width        int             // notices that may be sent at the same time
-	hold         time.Time       // the receiver has asked for no requests before this time
-	guess        time.Duration   // the last wait, if the rate limit named no time
-	newest       uint64          // highest Seq of all deliveries that were started
+	tasks        taskList
+	sending      int           // attempts that wait for the receiver
+	unrecorded   int           // attempts that are not recorded yet, which the next leader would repeat
+	works        bool          // the receiver accepted or refused the last notice; false at the start
+	failures     int           // number of failures since then
+	again        time.Time     // time of the next test
+	tried        uint64        // the notice of the last test
+	answered     bool          // the receiver answered this notice, so the next test uses another notice
+	probeTimeout time.Duration // how long to wait for a test before another notice tests the receiver
+	width        int           // notices that may be sent at the same time
+	hold         time.Time     // the receiver has asked for no requests before this time
+	guess        time.Duration // the last wait, if the rate limit named no time
 }
 
 func newChannelState(c channel, probeTimeout time.Duration) *channelState {
-	t := &channelState{busy: map[uint64]bool{}, probeTimeout: probeTimeout, width: parallel}
+	t := &channelState{probeTimeout: probeTimeout, width: parallel}
 	switch {
-	case c.repo != "": // two statuses that are sent at the same time may arrive in any order
+	case c.repo != "": // statuses for different GitLab pipelines may replace each other, and GitHub asks for serial requests
 		t.width = 1
 	case c.token != "": // a repository that hangs must not be the test for all others
 		t.width, t.works = perToken, true
@@ -63,30 +64,30 @@ func newChannelState(c channel, probeTimeout time.Duration) *channelState {
 	return t
 }
 
-// ready reports whether next would return a notice.
-func (t *channelState) ready(now time.Time) bool {
-	return len(t.busy) < t.width && !now.Before(t.hold) && (t.works || !now.Before(t.again))
+// hasRoom reports whether another attempt may begin.
+func (t *channelState) hasRoom(now time.Time) bool {
+	return t.sending < t.width && t.unrecorded < maxUnrecorded && !now.Before(t.hold) && (t.works || !now.Before(t.again))
 }
 
-// next returns the notices to send now. due has the notices that are due, sorted by Seq.
-func (t *channelState) next(due []uint64) []uint64 {
-	now := time.Now()
-	switch {
-	case len(due) == 0 || !t.ready(now):
-		return nil
-	case t.works:
-		due = due[:min(len(due), t.width-len(t.busy))]
-	default:
-		i := 0
-		if t.answered {
-			i = max(0, slices.IndexFunc(due, func(seq uint64) bool { return seq > t.tried }))
+// next returns the oldest task that is ready, or nil. Tests take turns, because the error may be about one message.
+func (t *channelState) next(now time.Time) (oldest *task) {
+	for _, candidate := range t.tasks {
+		if !candidate.isReady(now) {
+			continue
 		}
-		due, t.tried, t.again = due[i:i+1], due[i], now.Add(t.probeTimeout)
+		if t.works || !t.answered || candidate.entry.seq > t.tried {
+			return candidate
+		}
+		oldest = cmp.Or(oldest, candidate)
 	}
-	for _, seq := range due {
-		t.busy[seq] = true
+	return oldest
+}
+
+func (t *channelState) begin(seq uint64, now time.Time) {
+	t.sending++
+	if !t.works {
+		t.tried, t.again = seq, now.Add(t.probeTimeout)
 	}
-	return due
 }
 
 // obey stops all requests for as long as the answer in err demands. If a rate limit names no time, each repetition doubles
@@ -109,7 +110,8 @@ func (t *channelState) obey(err error) {
 // finished updates the state after one attempt. It returns the pause until the next test, or 0 if there is
 // none. pause computes it from the number of failures and the last error.
 func (t *channelState) finished(seq uint64, err error, pause func(failures int, err error) time.Duration) time.Duration {
-	delete(t.busy, seq)
+	t.sending--
+	t.obey(err)
 	now := time.Now()
 	switch {
 	case !errors.Is(err, ErrDown):

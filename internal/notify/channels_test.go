@@ -236,7 +236,7 @@ func TestChannelsAreApart(t *testing.T) {
 func TestMailDownWebhookWorks(t *testing.T) {
 	t.Parallel()
 	s := startWeb(t, nil)
-	const n = 100 // more than a batch
+	const n = 100
 	o := ruled(n, hook("chat", s.URL))
 	startWith(t, o, nil, secrets(t, "chat x\n"), func(c *notify.Config) { c.MaxPause, c.FirstDelay = time.Hour, time.Hour })
 	eventually(t, func() bool { return len(s.got()) == n })

@@ -17,26 +17,43 @@ type textMessage struct {
 	Text string `json:"text"`
 }
 
-// chat returns a short text for chat programs, with the codes of the errors.
+// maxChatErrors is the number of errors that a chat message lists with their files.
+const maxChatErrors = 5
+
+// chat returns a short text for chat programs.
 func (s *Notification) chat() string {
-	lines := s.chatLines()
+	lines := append([]string{s.title()}, s.chatDetails(inlineCode)...)
 	if link := s.link(); link != "" {
 		lines = append(lines, link)
 	}
 	return chatEscaper.Replace(strings.Join(lines, "\n"))
 }
 
-// chatLines returns the title, and the reason if the package is not good.
-func (s *Notification) chatLines() []string {
-	title := s.title()
-	switch s.Outcome {
-	case catalog.OutcomeFailed:
-		return []string{title, s.codes(catalog.Error)}
-	case catalog.OutcomeStuck:
-		return []string{title, s.meaning()}
-	default:
-		return []string{title}
+// inlineCode keeps chat programs from reading a path as Markdown or as a mention.
+func inlineCode(path string) string { return "`" + strings.ReplaceAll(path, "`", "'") + "`" }
+
+// chatDetails returns the lines below the title: why the package is not good, and what has changed since. quote formats a path.
+func (s *Notification) chatDetails(quote func(string) string) []string {
+	if s.Outcome == catalog.OutcomeStuck {
+		return []string{s.meaning()}
 	}
+	var errs []string
+	for _, c := range s.listed {
+		switch {
+		case c.Worst() != catalog.Error:
+		case c.Path == "":
+			errs = append(errs, c.Code)
+		default:
+			errs = append(errs, c.Code+" in "+quote(render.Clip(oneLine(c.Path), maxSubjectText)))
+		}
+	}
+	if len(errs) > maxChatErrors {
+		errs = append(errs[:maxChatErrors], "and more")
+	}
+	if len(errs) == 0 {
+		return s.caveats()
+	}
+	return append([]string{strings.Join(errs, ", ")}, s.caveats()...)
 }
 
 // A teamsMessage is the body in catalog.FormatTeams. It follows learn.microsoft.com/connectors/teams, "When a Teams
@@ -84,13 +101,10 @@ type cardAction struct {
 }
 
 func (s *Notification) teamsMessage() teamsMessage {
-	var body []cardText
-	for _, line := range s.chatLines() {
-		if line != "" {
-			body = append(body, cardText{Type: "TextBlock", Text: line, Wrap: true})
-		}
+	body := []cardText{{Type: "TextBlock", Text: s.title(), Weight: "bolder", Wrap: true}}
+	for _, line := range s.chatDetails(func(path string) string { return path }) {
+		body = append(body, literal(cardText{Text: line}))
 	}
-	body[0].Weight = "bolder"
 	return newTeamsMessage(body, "View package", s.link())
 }
 

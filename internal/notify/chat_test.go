@@ -70,3 +70,13 @@ func FuzzURLText(f *testing.F) {
 		}
 	})
 }
+
+func TestChatNamesFiles(t *testing.T) {
+	p, files := failedPackage()
+	files[0].Path = "bin/`@channel.pdb"
+	p.State = catalog.StateTrashed
+	const want = "failed: Frob 1.2.3 (3 errors)\nX-EMPTY, X-TRUNC in `bin/'@channel.pdb`, X-PDB-MISMATCH in `bin/frob.exe`\nThe package has since been deleted."
+	if e := storyOf(t, p, files, home, catalog.OutcomeFailed).Event(); e.Text != want || e.Since != "deleted" {
+		t.Errorf("event = %+v, want a deleted package and the text %q", e, want)
+	}
+}

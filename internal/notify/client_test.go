@@ -208,7 +208,7 @@ func TestRepositoriesAreApart(t *testing.T) {
 			return reply{}
 		}
 		simulate(t, github, serve, func(w *world) {
-			for i := range 40 { // more than a batch
+			for i := range 40 {
 				w.good(fmt.Sprint("example/broken", i%5))
 			}
 			for i := range 3 {

@@ -1,255 +1,206 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
 )
 
-// maxPages bounds the batches of notices that one poll reads.
-const maxPages = 100
-
-// A dispatcher decides when to send each notice on each channel, for one term of a leader. Only Run uses it.
+// A dispatcher runs the tasks of a queue, for one term of a leader. Only Run's goroutine uses it.
 type dispatcher struct {
-	*Worker
-	channels map[channel]*channelState
-	rounds   map[uint64]*round                // notices that are being sent, by Seq
-	waits    map[uint64]map[channel]time.Time // the channels that a notice still needs, and the earliest time for each
-	told     map[uint64][]string              // Mark.Told by Seq; the outbox has it too, from feature level 6 on
+	queue
+	settings catalog.Settings // those about notifications, as the queue has read them
+	retries  uint64           // Outbox.Retries, likewise
 
-	settings catalog.Settings // waits depends on them
-	retries  uint64           // Outbox.Retries; waits depends on it, too
-
-	ends chan completion
-}
-
-// A round sends one notice on all channels that it needs. If one channel is slow, other channels may join the
-// round later. The outcome is recorded when all of them have finished.
-type round struct {
-	job          job // todo has the finished deliveries, in the order of results
-	results      []result
-	started      []channel
-	running      int
-	notification func() (*Notification, error)
-}
-
-// recording reports whether all deliveries have finished, so that no other can join the round.
-func (r *round) recording() bool { return r.running == 0 }
-
-// A completion reports that one delivery has finished, or that the outcome of a round was recorded.
-type completion struct {
-	seq    uint64
-	part   delivery
-	result *result     // nil if the outcome of the round was recorded
-	last   *completion // last delivery of a recorded round; its channel stays busy until then
-
-	told  []string // Mark.Told
-	waits map[channel]time.Time
+	running int         // goroutines
+	ended   chan func() // each of them sends what is left to do on Run's goroutine
 }
 
 func newDispatcher(w *Worker) *dispatcher {
-	return &dispatcher{
-		Worker: w, channels: map[channel]*channelState{}, rounds: map[uint64]*round{}, waits: map[uint64]map[channel]time.Time{}, told: map[uint64][]string{},
-		settings: w.Outbox.Settings(), retries: w.Outbox.Retries(), ends: make(chan completion),
-	}
+	q := queue{Worker: w, entries: map[uint64]*entry{}, series: map[seriesKey]*series{}, channels: map[channel]*channelState{}}
+	return &dispatcher{queue: q, ended: make(chan func())}
 }
 
-// stop waits until all running deliveries have finished and are recorded.
-func (d *dispatcher) stop(ctx context.Context) {
-	for len(d.rounds) > 0 {
-		d.complete(ctx, <-d.ends)
-	}
-}
-
-// poll reads the outbox, and starts the deliveries that are possible now.
-func (d *dispatcher) poll(ctx context.Context) error {
-	if s, r := d.Outbox.Settings(), d.Outbox.Retries(); r != d.retries || !reflect.DeepEqual(s, d.settings) {
-		retried := r != d.retries
-		d.settings, d.retries = s, r
-		clear(d.waits)
-		for _, t := range d.channels {
-			t.again = time.Time{}
-			if retried {
-				t.hold = time.Time{}
-			}
-		}
-	}
-	if len(d.rounds) == 0 { // labels can name any number of repositories
-		maps.DeleteFunc(d.channels, func(c channel, t *channelState) bool { return c.repo != "" && t.works })
-	}
-	order := sync.OnceValues(func() (alarmOrder, error) { return d.readAlarmOrder(ctx) })
-	for range maxPages {
-		notices, err := d.Outbox.Pending(ctx, batch, d.skip)
-		if err != nil {
-			return err
-		}
-		if err := d.start(ctx, notices, order); err != nil {
-			return err
-		}
-		if len(notices) < batch {
-			break
-		}
-	}
-	return nil
-}
-
-// skip reports whether no delivery of a notice can start now.
-func (d *dispatcher) skip(seq uint64) bool {
-	r := d.rounds[seq]
-	if r != nil && r.recording() {
-		return true
-	}
-	waits, known := d.waits[seq]
-	if !known {
-		return r != nil
-	}
-	now := time.Now()
-	for channel, after := range waits {
-		if !now.Before(after) && d.ready(channel, now) {
-			return false
-		}
-	}
-	return true
-}
-
-func (d *dispatcher) state(c channel) *channelState {
-	t := d.channels[c]
-	if t == nil {
-		t = newChannelState(c, d.cfg.Patience)
-		d.channels[c] = t
-	}
-	return t
-}
-
-// ready reports whether next would return a notice.
-func (d *dispatcher) ready(c channel, now time.Time) bool {
-	return d.state(c).ready(now) && (c.token == "" || d.state(c.shared()).ready(now))
-}
-
-// next returns the notices to send on a channel now. due has the notices that are due, sorted by Seq.
-func (d *dispatcher) next(c channel, due []uint64) []uint64 {
-	switch {
-	case c.token == "":
-		return d.state(c).next(due)
-	case !d.ready(c, time.Now()):
-		return nil
-	}
-	return d.state(c.shared()).next(d.state(c).next(due)) // a repository returns one notice, which the token accepts
-}
-
-// start finds the targets of notices, and starts the deliveries for which their channels have room.
-func (d *dispatcher) start(ctx context.Context, notices []catalog.Notice, order func() (alarmOrder, error)) error {
-	jobs, queues, now := []job{}, map[channel][]uint64{}, time.Now()
-	for _, n := range notices {
-		if told := d.told[n.Seq]; len(told) > 0 {
-			n.Told = told
-		}
-		j, err := d.plan(ctx, n)
-		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
-			return err
-		}
-		if err != nil || len(j.todo) == 0 {
-			j.todo, j.err = []delivery{{channel: noChannel}}, err
-		}
-		if r := d.rounds[n.Seq]; r != nil {
-			j.todo = slices.DeleteFunc(j.todo, func(part delivery) bool { return part.channel == noChannel || slices.Contains(r.started, part.channel) })
-		}
-		if isAboutAlarms(n) {
-			first, err := order()
-			if err != nil {
-				return err
-			}
-			d.postponeOutOfOrder(j, first)
-		}
-		jobs = append(jobs, j)
-		for _, part := range j.todo {
-			if !now.Before(d.waits[n.Seq][part.channel]) {
-				queues[part.channel] = append(queues[part.channel], n.Seq)
-			}
-		}
-	}
-	for channel, queue := range queues {
-		queues[channel] = d.next(channel, queue)
-	}
-	for _, j := range jobs {
-		seq, rest := j.notice.Seq, map[channel]time.Time{}
-		for _, part := range j.todo {
-			if slices.Contains(queues[part.channel], seq) {
-				d.startDelivery(ctx, j, part)
-			} else {
-				rest[part.channel] = d.waits[seq][part.channel]
-			}
-		}
-		d.waits[seq] = rest
-	}
-	return nil
-}
-
-// startDelivery starts a delivery in the round of its notice.
-func (d *dispatcher) startDelivery(ctx context.Context, j job, part delivery) {
-	r := d.rounds[j.notice.Seq]
-	if r == nil {
-		r = &round{job: j, notification: sync.OnceValues(func() (*Notification, error) { return d.notification(ctx, j) })}
-		r.job.todo = nil
-		d.rounds[j.notice.Seq] = r
-	}
-	r.started = append(r.started, part.channel)
-	r.running++
-	t := d.state(part.channel)
-	part.inOrder = j.notice.Seq > t.newest && j.notice.Error == ""
-	t.newest = max(t.newest, j.notice.Seq)
+// background runs work in a goroutine, and then passes done to Run.
+func (d *dispatcher) background(work, done func()) {
+	d.running++
 	go func() {
-		result := d.deliver(ctx, j, part, r.notification)
-		d.ends <- completion{seq: j.notice.Seq, part: part, result: &result}
+		work()
+		d.ended <- func() {
+			d.running--
+			done()
+		}
 	}()
 }
 
-// complete handles a completion. It returns how long its channel pauses after an error.
-func (d *dispatcher) complete(ctx context.Context, e completion) (pause time.Duration) {
-	if e.result != nil {
-		d.obey(e.seq, e.part.channel, e.result.err)
-		r := d.rounds[e.seq]
-		r.job.todo, r.results = append(r.job.todo, e.part), append(r.results, *e.result)
-		if r.running--; r.running > 0 {
-			return d.state(e.part.channel).finished(e.seq, e.result.err, d.pause)
+// poll reads the outbox, and starts the attempts that are possible now.
+func (d *dispatcher) poll(ctx context.Context) error {
+	d.followChanges()
+	if err := cmp.Or(d.load(ctx), ctx.Err()); err != nil {
+		return err
+	}
+	now := time.Now()
+	for c, state := range d.channels {
+		for state.hasRoom(now) && (c.token == "" || d.state(c.shared()).hasRoom(now)) {
+			t := state.next(now)
+			if t == nil {
+				break
+			}
+			d.start(ctx, t, now)
 		}
-		rest := d.waits[e.seq]
-		go func() {
-			recorded := d.record(ctx, r.job, r.results, rest)
-			recorded.last = &e
-			d.ends <- recorded
-		}()
-		return 0
 	}
-	delete(d.rounds, e.seq)
-	delete(d.waits, e.seq)
-	delete(d.told, e.seq)
-	if len(e.told) > 0 {
-		d.told[e.seq] = e.told
-	}
-	if len(e.waits) > 0 {
-		d.waits[e.seq] = e.waits
-	}
-	return d.state(e.last.part.channel).finished(e.seq, e.last.result.err, d.pause)
+	return nil
 }
 
-// obey applies the answer of a server to a channel and to its token. This cannot wait until the round is recorded,
-// because other requests start meanwhile.
-func (d *dispatcher) obey(seq uint64, c channel, err error) {
-	d.state(c).obey(err)
-	if c.token == "" {
+// followChanges reads all notices again and makes them due, if an operator has changed the receivers or asked for a retry.
+func (d *dispatcher) followChanges() {
+	all, retries := d.Outbox.Settings(), d.Outbox.Retries()
+	settings := catalog.Settings{MailFrom: all.MailFrom, MailTo: all.MailTo, NotifyRules: all.NotifyRules}
+	if retries == d.retries && reflect.DeepEqual(settings, d.settings) {
 		return
 	}
-	if !isAboutToken(err) {
-		err = nil
+	for _, state := range d.channels {
+		state.again = time.Time{}
+		if retries != d.retries {
+			state.hold = time.Time{}
+		}
+		for _, t := range state.tasks {
+			t.notBefore = time.Time{}
+		}
 	}
-	token := d.state(c.shared())
-	token.obey(err)
-	token.finished(seq, err, d.pause)
+	d.settings, d.retries, d.seen = settings, retries, 0
+}
+
+// start sends a message. An email also goes to the other recipients who are ready for the same text.
+func (d *dispatcher) start(ctx context.Context, first *task, now time.Time) {
+	e, state := first.entry, d.state(first.channel)
+	a := &attempt{
+		seq: e.seq, channel: first.channel, progress: e.progress.clone(), earlier: first.attempts,
+		overtaken: first.overtaken(), followed: first.isFollowed(), channelWorked: state.works,
+	}
+	for _, t := range e.tasks {
+		if t.channel == a.channel && t.isReady(now) && slices.Equal(t.overtaken(), a.overtaken) {
+			t.start()
+			a.tasks, a.targets, a.earlier = append(a.tasks, t), append(a.targets, t.target), min(a.earlier, t.attempts)
+		}
+	}
+	state.begin(a.seq, now)
+	state.unrecorded++
+	if a.channel.token != "" {
+		d.state(a.channel.shared()).begin(a.seq, now)
+	}
+	var r result
+	d.background(func() { r = d.deliver(ctx, a) }, func() { d.finish(ctx, e, a, r) })
+}
+
+// finish applies the result of an attempt to its channel and its tasks, and has it recorded.
+func (d *dispatcher) finish(ctx context.Context, e *entry, a *attempt, r result) {
+	if r.err != nil && ctx.Err() != nil { // the term has ended, and the receiver has not caused the error
+		return
+	}
+	now := time.Now()
+	if pause := d.state(a.channel).finished(a.seq, r.err, d.pause); pause > 0 {
+		d.Log.Warn(a.channel.target+" not sent, will retry", "seq", a.seq, "delay", pause.Round(time.Millisecond), "err", r.err)
+	}
+	if a.channel.token != "" {
+		d.state(a.channel.shared()).finished(a.seq, sharedError(r.err), d.pause)
+	}
+	for _, t := range a.tasks {
+		if r.err != nil {
+			d.noteOutage(t, a, r.err, now)
+		} else {
+			d.noteAnswer(t, r, now)
+		}
+	}
+	e.finished = append(e.finished, a)
+	d.startRecording(ctx, e, now)
+}
+
+// noteOutage doesn't count the attempt. But if a receiver that works is down for the same message again and again, it rejects it.
+func (d *dispatcher) noteOutage(t *task, a *attempt, err error, now time.Time) {
+	const suspicious = 3
+	t.entry.problems[t.target] = err.Error()
+	t.notBefore = now.Add(answerOf(err).wait)
+	if !a.channelWorked || answerOf(err).limited || now.Before(t.notBefore) || errors.Is(err, errCatalog) {
+		return
+	}
+	if t.failures++; t.failures >= suspicious {
+		t.reject(now, d.backoff(t.failures, d.cfg.MaxPause))
+	}
+}
+
+func (d *dispatcher) noteAnswer(t *task, r result, now time.Time) {
+	e := t.entry
+	later, lost := refusalOf(r.later, t.target), refusalOf(r.lost, t.target)
+	switch {
+	case later != nil:
+		e.problems[t.target] = list(later)
+		t.reject(now, d.backoff(t.attempts, d.cfg.MaxDelay))
+		d.Log.Warn("notification rejected, will retry", "seq", e.seq, "attempt", t.attempts+1, "delay", t.notBefore.Sub(now), "err", list(later))
+	case lost != nil:
+		e.problems[t.target] = list(lost)
+		e.progress.told = append(e.progress.told, catalog.GivenUp+t.target)
+	case slices.Contains(r.told, t.target):
+		delete(e.problems, t.target)
+		e.progress.told = append(e.progress.told, t.target)
+		t.accept()
+	default: // there was nothing to send
+		return
+	}
+	t.attempts++
+}
+
+// startRecording stores the results of an entry. Each mark replaces the one before, so a notice has one at a time.
+func (d *dispatcher) startRecording(ctx context.Context, e *entry, now time.Time) {
+	if e.recording || len(e.finished) == 0 {
+		return
+	}
+	attempts, p := e.finished, e.progress.clone()
+	e.recording, e.finished = true, nil
+	m := Mark{Seq: e.seq, Error: joinErrors(slices.Sorted(maps.Values(e.problems)))}
+	var delays []time.Duration
+	for _, t := range e.tasks {
+		m.Attempts = max(m.Attempts, t.attempts)
+		if t.channel != noChannel && !isHandled(p.told, t.target) {
+			delays = append(delays, max(0, t.notBefore.Sub(now)))
+		}
+	}
+	if len(delays) > 0 {
+		m.Delay = slices.Min(delays)
+	}
+	storesTold := d.Outbox.HasRules()
+	d.background(func() { d.record(ctx, m, p) }, func() {
+		e.recording = false
+		if storesTold && ctx.Err() == nil { // from now on only the catalog counts, where a retry may change it
+			e.progress.told = e.progress.told[len(p.told):]
+		}
+		d.recorded(ctx, e, attempts)
+	})
+}
+
+// recorded lets the series of some attempts continue.
+func (d *dispatcher) recorded(ctx context.Context, e *entry, attempts []*attempt) {
+	for _, a := range attempts {
+		d.state(a.channel).unrecorded--
+		for _, t := range a.tasks {
+			t.release()
+		}
+	}
+	n, err := d.Outbox.Notice(e.seq)
+	if errors.Is(err, catalog.ErrNotFound) {
+		n, err = catalog.Notice{Seq: e.seq, State: catalog.NoticeDropped}, nil
+	}
+	if err == nil {
+		err = d.update(ctx, n)
+	}
+	if err != nil {
+		d.seen = 0 // poll reads it again, and reports the error
+	}
+	d.startRecording(ctx, e, time.Now())
 }

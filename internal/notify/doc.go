@@ -3,9 +3,10 @@
 // and sends it. It owns the texts, the SMTP and HTTP conversations and the pace of retries. Settings and what is still
 // owed are replicated state, which it reads and marks through Outbox.
 //
-// The mail relay, each webhook and each repository is a channel with its own pace, so one that is down delays no other
-// (dispatch.go). An older verdict never replaces a newer one in the status of a commit (order.go), and the
-// messages about an alarm arrive in order (alarm_order.go).
+// A message describes its own event, even if the package has been retried since. A notice is done when its recorded deliveries
+// cover all its receivers (record.go). The mail relay, each webhook and each repository is a channel with its own pace, so one that
+// is down delays no other (channel.go). Each receiver gets the messages about one subject in order (series.go), and a commit status
+// shows the state of all pushes that share it (status_choice.go).
 //
 // A notice is sent at least once: if a leader dies between the answer to a message and the mark, the next
 // leader sends it again. Its id is always the same, so receivers can drop duplicates.

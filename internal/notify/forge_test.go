@@ -85,7 +85,7 @@ func (w *world) lead() {
 	cfg := notify.DefaultConfig()
 	cfg.Cluster = cluster
 	worker, err := notify.NewWorker(cfg, notify.Deps{
-		Outbox: w.outbox, Secrets: w.secrets, Jitter: func() float64 { return 1 }, Alarm: w.alarm, Log: slog.New(slog.DiscardHandler),
+		Outbox: w.outbox, Packages: w.outbox, Secrets: w.secrets, Jitter: func() float64 { return 1 }, Alarm: w.alarm, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -136,7 +136,7 @@ func (w *world) verdict(state catalog.State, labels map[string]string, change fu
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := notice()
-	n.Seq = uint64(len(w.notices) + 1)
+	n.Seq, n.At = uint64(len(w.notices)+1), time.Now()
 	n.Package = catalog.PackageID(fmt.Sprintf("01JD3Z%020d", n.Seq))
 	p := catalog.Package{
 		ID: n.Package, Product: "app", Version: "1", State: state, VerdictIndex: n.Seq, Files: int(n.Seq),
@@ -160,10 +160,10 @@ func (w *world) retry() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.retries++
-	clear(w.due)
-	for i, n := range w.notices {
-		if n.State == catalog.NoticeDropped {
-			w.notices[i].State, w.notices[i].Told = catalog.NoticePending, nil
+	for i := range w.notices {
+		if n := &w.notices[i]; n.State != catalog.NoticeSent {
+			n.State, n.Attempts, n.Next = catalog.NoticePending, 0, 0
+			n.Told = slices.DeleteFunc(slices.Clone(n.Told), func(target string) bool { return strings.HasPrefix(target, catalog.GivenUp) })
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,9 @@ type Message struct {
 	ID      string   // Message-ID without the angle brackets
 	Date    time.Time
 
-	// Told are those of To who need no mail any more. The header names them all the same.
+	InReplyTo string // ID of the message that this one follows in a thread; may be empty
+
+	// Told are those of To who don't get this copy. The header names them all the same.
 	Told []string
 }
 
@@ -44,6 +47,10 @@ func (m Message) build() (*mail.Msg, error) {
 	}
 	msg.Subject(oneLine(m.Subject))
 	msg.SetMessageIDWithValue(idText(m.ID))
+	if m.InReplyTo != "" { // RFC 5322, 3.6.4
+		msg.SetGenHeader(mail.HeaderInReplyTo, "<"+idText(m.InReplyTo)+">")
+		msg.SetGenHeader(mail.HeaderReferences, "<"+idText(m.InReplyTo)+">")
+	}
 	msg.SetDateWithValue(m.Date.UTC())
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no vacation answers
 	msg.SetBodyString(mail.TypeTextPlain, m.Text)
@@ -53,14 +60,19 @@ func (m Message) build() (*mail.Msg, error) {
 	return msg, nil
 }
 
-// wire returns the bytes of msg. The Message-ID stands on one line, where go-mail
+// wire returns the bytes of msg. Each message ID stands on one line, where go-mail
 // folds a long one: people search mailboxes line by line.
 func wire(msg *mail.Msg) ([]byte, error) {
 	var b bytes.Buffer
 	if _, err := msg.WriteTo(&b); err != nil {
 		return nil, err
 	}
-	return bytes.Replace(b.Bytes(), []byte("\r\nMessage-ID:\r\n <"), []byte("\r\nMessage-ID: <"), 1), nil
+	header, body, _ := bytes.Cut(b.Bytes(), []byte("\r\n\r\n"))
+	for _, name := range []mail.Header{mail.HeaderMessageID, mail.HeaderInReplyTo, mail.HeaderReferences} {
+		start := "\r\n" + string(name) + ":"
+		header = bytes.Replace(header, []byte(start+"\r\n <"), []byte(start+" <"), 1)
+	}
+	return slices.Concat(header, []byte("\r\n\r\n"), body), nil
 }
 
 // oneLine makes s safe to stand in a line of text or in a header.

@@ -51,6 +51,10 @@ type Notification struct {
 
 	NeedsAction bool // as in api.Attention
 
+	retried  bool          // as in catalog.NoticeSubject
+	outdated bool          // the receiver has a later message about the product and branch
+	fixed    *EventFailure // what a package with OutcomeFixed has fixed; may be nil
+
 	invented bool             // the package of the test does not exist
 	found    *render.Findings // errors and warnings
 	listed   []causes.Cause   // the most important ones
@@ -104,31 +108,24 @@ func (s *Notification) add(list []causes.Cause) {
 	}
 }
 
-// outcomeOf returns the outcome that a notice is about, even if the package has been deleted since. It never
-// returns OutcomeFixed.
-func outcomeOf(p catalog.Package, n catalog.Notice) catalog.Outcome {
-	switch {
-	case n.Kind == catalog.NoticeStuck:
-		return catalog.OutcomeStuck
-	case p.State == catalog.StateFailed, p.State != catalog.StateGood && p.Errors > 0:
-		return catalog.OutcomeFailed
-	}
-	return catalog.OutcomeGood
-}
-
 // id returns the id of the message. It is the same if the message is sent again.
-func (s *Notification) id() string {
-	return fmt.Sprintf("%d.%s@%s", s.Notice.Seq, s.Package.ID, s.Cluster.ID)
+func (s *Notification) id() string { return messageID(s.Notice.Seq, s.Package.ID, s.Cluster.ID) }
+
+func messageID(seq uint64, p catalog.PackageID, c catalog.ClusterID) string {
+	return fmt.Sprintf("%d.%s@%s", seq, p, c)
 }
 
 // title returns one line with outcome, product, version and platform.
 func (s *Notification) title() string {
 	t := fmt.Sprintf("%s: %s %s", s.Outcome, render.Clip(oneLine(s.Package.Product), maxSubjectText), render.Clip(oneLine(s.Package.Version), maxSubjectText))
-	if s.Outcome == catalog.OutcomeFailed {
+	if s.Outcome == catalog.OutcomeFailed && s.Package.Errors > 0 {
 		t += fmt.Sprintf(" (%s)", render.Count(s.Package.Errors, "error"))
 	}
 	if platforms := s.platforms(); platforms != "" {
 		t += " for " + platforms
+	}
+	if s.outdated {
+		t += " (outdated)"
 	}
 	if s.Test {
 		return "[test] " + t
@@ -136,20 +133,60 @@ func (s *Notification) title() string {
 	return t
 }
 
-// meaning returns the effect of the outcome on debuggers.
+// meaning returns what happened, and its effect on debuggers or what has changed since.
 func (s *Notification) meaning() string {
-	p := s.Package
+	sentences := []string{s.cause()}
 	switch {
+	case s.change() != "":
 	case s.Outcome == catalog.OutcomeStuck:
-		return fmt.Sprintf("Validation did not finish: %s. The files in this package are not available to debuggers.", render.Clip(oneLine(p.Reason), maxReason))
+		sentences = append(sentences, "The files in this package are not available to debuggers.")
 	case s.Outcome == catalog.OutcomeFailed:
-		return "The files in this package are not available to debuggers. Fix the errors and push the build again."
-	case p.State != catalog.StateGood:
-		return fmt.Sprintf("The package is now %s.", p.State)
-	case s.Outcome == catalog.OutcomeFixed:
-		return "This package replaces one that failed. " + s.served()
+		sentences = append(sentences, "The files in this package are not available to debuggers. Fix the errors and push the build again.")
+	default:
+		sentences = append(sentences, s.served())
 	}
-	return s.served()
+	return strings.TrimSpace(strings.Join(append(sentences, s.caveats()...), " "))
+}
+
+// cause returns why the package is stuck, or what it has fixed. It is empty for other outcomes.
+func (s *Notification) cause() string {
+	switch {
+	case s.Outcome == catalog.OutcomeStuck && s.Package.Reason == "":
+		return "Validation did not finish."
+	case s.Outcome == catalog.OutcomeStuck:
+		return fmt.Sprintf("Validation did not finish: %s.", render.Clip(oneLine(s.Package.Reason), maxReason))
+	case s.Outcome != catalog.OutcomeFixed:
+		return ""
+	case s.fixed == nil:
+		return "This package replaces one that failed."
+	case s.fixed.Package == s.Package.ID:
+		return fmt.Sprintf("Package %s failed earlier, and has passed validation after a retry.", s.fixed.Package)
+	}
+	return fmt.Sprintf("This package replaces one that failed: version %s, package %s.", render.Clip(oneLine(s.fixed.Version), maxSubjectText), s.fixed.Package)
+}
+
+// change returns what has happened to the package since the event: deleted, purged, retried, or nothing.
+func (s *Notification) change() string {
+	switch {
+	case s.Package.State == catalog.StateTrashed:
+		return "deleted"
+	case s.Package.State == catalog.StatePurged:
+		return "purged"
+	case s.retried:
+		return "retried"
+	}
+	return ""
+}
+
+// caveats returns the sentences that say why the message no longer shows the current state.
+func (s *Notification) caveats() (sentences []string) {
+	if change := s.change(); change != "" {
+		sentences = append(sentences, "The package has since been "+change+".")
+	}
+	if s.outdated {
+		sentences = append(sentences, "This message is outdated: a later one about this product and branch has already been sent.")
+	}
+	return sentences
 }
 
 // served says how many files of a good package debuggers get.
@@ -175,7 +212,7 @@ func (s *Notification) platforms() string {
 
 // command returns the command that shows the package, or validates it again if it is stuck.
 func (s *Notification) command() string {
-	if s.Outcome == catalog.OutcomeStuck {
+	if s.Outcome == catalog.OutcomeStuck && s.change() == "" {
 		return s.Cluster.command(fmt.Sprintf("symkeep package retry %s", s.Package.ID))
 	}
 	return s.Cluster.command(fmt.Sprintf("symkeep package show %s --verbose", s.Package.ID))

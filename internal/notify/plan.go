@@ -13,9 +13,15 @@ import (
 // A delivery is the part of a notice that is sent on one channel.
 type delivery struct {
 	channel channel
-	to      []recipient        // recipients of a mail
+	targets []string           // as in catalog.Notice.Told
+	to      []recipient        // all recipients of a mail
 	rule    catalog.NotifyRule // rule with the webhook or the commit status
-	inOrder bool               // this is the first attempt, and the channel has not been used for a later notice
+}
+
+// A destination is one receiver of a notice.
+type destination struct {
+	channel channel
+	target  string
 }
 
 // A recipient is an address that gets a mail.
@@ -24,65 +30,80 @@ type recipient struct {
 	fromSettings bool   // the address is in the settings. Addresses from packages may be wrong, and nobody can correct them later
 }
 
-// A job is a notice, and the deliveries that it still needs.
+// A job is a notice, and its deliveries under the current settings.
 type job struct {
-	notice  catalog.Notice
-	pkg     catalog.Package // not set for an alarm
-	outcome catalog.Outcome
-	todo    []delivery
-	err     error // the notice cannot be sent
+	notice     catalog.Notice
+	settings   catalog.Settings
+	deliveries []delivery // including those that are done
 
-	testNode string // name of the sending node if the notice is a test alarm
+	pkg     catalog.Package // as in catalog.NoticeSubject; not set for an alarm
+	outcome catalog.Outcome
+	retried bool
+
+	outdated bool         // the receiver has a later message of the same series
+	followed bool         // such a message is waiting
+	test     *testMessage // nil for a real notice
 }
 
-// plan returns the deliveries that a notice still needs. The error wraps catalog.ErrNotFound if the package
-// does not exist any more.
-func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
-	s, j := w.Outbox.Settings(), job{notice: n}
-	if isAboutAlarms(n) {
-		if len(alarmsOf(n)) == 0 {
-			return j, fmt.Errorf("notice %d: the alarm is missing: %w", n.Seq, catalog.ErrNotFound)
-		}
-		j.addAlarmDeliveries(s)
-		return j, nil
-	}
-	if n.Kind == catalog.NoticeStatus {
-		return j, nil
-	}
-	p, err := w.Outbox.Package(ctx, n.Package)
+// describe returns a job without deliveries for a notice about a package. Its outcome is never OutcomeFixed.
+func (w *Worker) describe(n catalog.Notice) (job, error) {
+	subject, err := w.Packages.Subject(n)
 	if err != nil {
-		return j, fmt.Errorf("package %s: %w", n.Package, err)
+		return job{notice: n}, fmt.Errorf("package %s: %w", n.Package, err)
 	}
-	j.pkg, j.outcome = p, outcomeOf(p, n)
-	if isSilent(p, j.outcome) {
+	return job{notice: n, settings: w.Outbox.Settings(), pkg: subject.Package, outcome: subject.Outcome, retried: subject.Retried}, nil
+}
+
+// plan finds the receivers of a notice. The error wraps catalog.ErrNotFound if its package does not exist any more.
+func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
+	if isAboutAlarms(n) {
+		return planAlarm(n, w.Outbox.Settings())
+	}
+	j, err := w.describe(n)
+	switch {
+	case err != nil:
+		return j, err
+	case n.Kind == catalog.NoticeStatus:
+		for _, r := range j.settings.NotifyRules {
+			if setsStatusOf(r, j.pkg) {
+				j.addRule(r)
+			}
+		}
+		return j, nil
+	case isGood(j.outcome) && isLeftOut(j.pkg):
+		return j, nil
+	case !w.Outbox.HasRules():
+		j.addMail(settingsRecipients(j.settings.MailTo))
 		return j, nil
 	}
-	if !w.Outbox.HasRules() {
-		j.mailTo(settingsRecipients(s.MailTo))
-		return j, nil
-	}
-	if j.outcome == catalog.OutcomeGood {
-		fixed, err := w.Outbox.FixesFailure(ctx, p)
+	if isGood(j.outcome) && n.Fixes == nil && (n.State == catalog.NoticePending || lacksTold(n)) {
+		fix, err := w.Packages.FixedFailure(ctx, j.pkg)
 		if err != nil {
-			return j, fmt.Errorf("package %s: %w", n.Package, err)
+			return j, fmt.Errorf("package %s: cannot compare it with earlier failures: %v", n.Package, err)
 		}
-		if fixed {
-			j.outcome = catalog.OutcomeFixed
-		}
+		j.notice.Fixes = &fix
 	}
-	j.mailTo(recipients(s, p, j.outcome))
-	for _, r := range s.NotifyRules {
-		if !r.Mails() && r.Applies(p.Product, p.Labels[catalog.LabelBranch]) && r.Wants(j.outcome) && (!r.SetsStatus() || hasStatus(r, p) && !isWithdrawn(n, p)) {
-			j.add(delivery{channel: ruleChannel(r, p), rule: r})
+	if fix := j.notice.Fixes; fix != nil && fix.Package != "" {
+		j.outcome = catalog.OutcomeFixed
+	}
+	j.addMail(recipients(j.settings, j.pkg, j.outcome))
+	for _, r := range j.settings.NotifyRules {
+		applies := r.Applies(j.pkg.Product, j.pkg.Labels[catalog.LabelBranch]) && (!r.SetsStatus() || hasStatus(r, j.pkg))
+		if !r.Mails() && applies && r.Wants(j.outcome) {
+			j.addRule(r)
 		}
 	}
 	return j, nil
 }
 
-// addAlarmDeliveries adds the rules that ask for alarms. Settings.MailTo also gets every alarm, but no message when it clears.
-func (j *job) addAlarmDeliveries(s catalog.Settings) {
+// planAlarm finds the rules that ask for alarms. Settings.MailTo also gets every alarm, but no message when it clears.
+func planAlarm(n catalog.Notice, s catalog.Settings) (job, error) {
+	j := job{notice: n, settings: s}
+	if len(alarmsOf(n)) == 0 {
+		return j, fmt.Errorf("notice %d: the alarm is missing: %w", n.Seq, catalog.ErrNotFound)
+	}
 	var to []recipient
-	if j.notice.Kind == catalog.NoticeAlarm {
+	if n.Kind == catalog.NoticeAlarm {
 		to = settingsRecipients(s.MailTo)
 	}
 	for _, r := range s.NotifyRules {
@@ -92,33 +113,100 @@ func (j *job) addAlarmDeliveries(s catalog.Settings) {
 		if r.Mails() {
 			to = append(to, settingsRecipients(r.Addresses())...)
 		} else {
-			j.add(delivery{channel: ruleChannel(r, catalog.Package{}), rule: r})
+			j.addRule(r)
 		}
 	}
-	j.mailTo(distinct(to))
+	j.addMail(distinct(to))
+	return j, nil
 }
 
-// isSilent reports whether nobody is told of an outcome, because the package is only the good part of a build that failed.
-func isSilent(p catalog.Package, o catalog.Outcome) bool {
-	return o == catalog.OutcomeGood && p.Labels[catalog.LabelLeftOut] != ""
-}
+func isGood(o catalog.Outcome) bool { return o == catalog.OutcomeGood || o == catalog.OutcomeFixed }
 
-// mailTo adds a mail, unless all recipients have been handled.
-func (j *job) mailTo(to []recipient) {
-	if slices.ContainsFunc(to, func(r recipient) bool { return !isHandled(j.notice, r.addr) }) {
-		j.todo = append(j.todo, delivery{channel: channelMail, to: to})
+// isLeftOut reports whether a good package is only a part of a build that failed. Nobody is notified of it.
+func isLeftOut(p catalog.Package) bool { return p.Labels[catalog.LabelLeftOut] != "" }
+
+func (j *job) addMail(to []recipient) {
+	if len(to) > 0 {
+		j.deliveries = append(j.deliveries, mailDelivery(to))
 	}
 }
 
-func (j *job) add(d delivery) {
-	if !isHandled(j.notice, d.channel.target) {
-		j.todo = append(j.todo, d)
+func mailDelivery(to []recipient) delivery {
+	part := delivery{channel: channelMail, to: to}
+	for _, r := range to {
+		part.targets = append(part.targets, r.addr)
 	}
+	return part
 }
 
-// isHandled reports whether a target got the notification, or is not retried any more.
-func isHandled(n catalog.Notice, target string) bool {
-	return slices.Contains(n.Told, target) || slices.Contains(n.Told, catalog.GivenUp+target)
+func (j *job) addRule(r catalog.NotifyRule) {
+	j.deliveries = append(j.deliveries, delivery{channel: ruleChannel(r, j.pkg), targets: []string{ruleTarget(r)}, rule: r})
+}
+
+// owed returns the receivers that still have to get the message.
+func (j job) owed() (owed []destination) {
+	if j.notice.State != catalog.NoticePending {
+		return nil
+	}
+	for _, part := range j.deliveries {
+		for _, target := range part.targets {
+			if !isHandled(j.notice.Told, target) {
+				owed = append(owed, destination{part.channel, target})
+			}
+		}
+	}
+	return owed
+}
+
+// reached returns the targets that have got the message.
+func (j job) reached() (targets []string) {
+	if !lacksTold(j.notice) {
+		return slices.DeleteFunc(slices.Clone(j.notice.Told), isGivenUp)
+	}
+	for _, part := range j.deliveries {
+		targets = append(targets, part.targets...)
+	}
+	return targets
+}
+
+// lacksTold reports whether a notice was sent by an earlier version, which didn't keep the list of its receivers.
+func lacksTold(n catalog.Notice) bool {
+	return n.State == catalog.NoticeSent && n.Attempts > 0 && len(n.Told) == 0
+}
+
+// A seriesKey identifies a receiver and a subject: an alarm, a commit status, or a product and branch.
+type seriesKey struct {
+	receiver        string
+	node            catalog.NodeID
+	alarm           catalog.AlarmCode
+	status          string
+	pipeline        pipeline
+	product, branch string
+}
+
+// seriesKeys returns the series of the message to a target, in the order of alarmsOf.
+func (j job) seriesKeys(target string) (keys []seriesKey) {
+	receiver := target
+	if !strings.HasPrefix(target, ruleTarget(catalog.NotifyRule{})) {
+		receiver = strings.ToLower(plainAddress(target))
+	}
+	if isAboutAlarms(j.notice) {
+		for _, a := range alarmsOf(j.notice) {
+			keys = append(keys, seriesKey{receiver: receiver, node: a.Node, alarm: a.Code})
+		}
+		return keys
+	}
+	for _, r := range j.settings.NotifyRules {
+		if ruleTarget(r) != target || !r.SetsStatus() {
+			continue
+		}
+		key := seriesKey{receiver: receiver, status: statusKey(r, j.pkg)}
+		if isGitLab(r) {
+			key.pipeline = pipelinesOf(j.pkg)[0]
+		}
+		return []seriesKey{key}
+	}
+	return []seriesKey{{receiver: receiver, product: j.pkg.Product, branch: j.pkg.Labels[catalog.LabelBranch]}}
 }
 
 func settingsRecipients(addrs []string) (to []recipient) {

@@ -1,7 +1,10 @@
 package notify_test
 
 import (
+	"fmt"
+	"net/mail"
 	"slices"
+	"strings"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -61,6 +64,7 @@ func TestWorkerFixed(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, &server{})
 	o := ruled(2)
+	failure := fmt.Sprintf("<100.%s@%s>", o.notices[0].Package, cluster)
 	for id, p := range o.packages {
 		p.State, p.Errors, p.Warnings, p.Findings = catalog.StateGood, 0, 0, nil
 		o.packages[id] = p
@@ -70,6 +74,19 @@ func TestWorkerFixed(t *testing.T) {
 	o.settle(t)
 	if len(s.messages) != 1 || o.notices[0].Attempts != 0 || o.notices[1].Attempts != 1 {
 		t.Errorf("%d mails, notices %+v, want one mail about the second", len(s.messages), o.notices)
+	}
+	m, err := mail.ReadMessage(strings.NewReader((<-s.got).data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m.Header.Get("In-Reply-To") != failure || m.Header.Get("References") != failure {
+		t.Errorf("header = %v, want a reply to %s", m.Header, failure)
+	}
+	if text, _ := mailParts(t, m); !strings.Contains(text, "version 1.2.3, package "+string(o.notices[0].Package)) {
+		t.Errorf("text =\n%s\nwant the failed package", text)
+	}
+	if fix := o.notices[1].Fixes; fix == nil || fix.Seq != 100 {
+		t.Errorf("recorded fix = %+v, want notice 100, so that the next leader sends the same outcome", fix)
 	}
 }
 

@@ -11,22 +11,22 @@ import (
 // errNoRelay is the error of a node without --smtp-url.
 var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url, or transfer leadership to a node that has a relay")
 
-// sendMail sends one mail to all recipients that have not got it.
+// sendMail sends one mail to the targets of a delivery.
 //
 // If the relay refuses a recipient with a temporary error, only this recipient is retried. A permanent error
 // ends the retries, with two exceptions. If the relay refuses the mail itself, the error says nothing about the
 // addresses, so all recipients are retried. If no recipient from the settings got the mail, the relay may
 // refuse everything because of wrong settings. Operators will correct these, so the recipients from the
 // settings are retried.
-func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notification func() (*Notification, error)) result {
+func (w *Worker) sendMail(ctx context.Context, j job, part delivery) result {
 	if w.Relay == nil {
 		return result{err: fmt.Errorf("%w: %w", ErrDown, errNoRelay)}
 	}
-	m, err := w.message(ctx, j, notification)
-	m.From = w.Outbox.Settings().MailFrom
-	for _, r := range to {
+	m, err := w.message(ctx, j)
+	m.From = j.settings.MailFrom
+	for _, r := range part.to {
 		m.To = append(m.To, r.addr)
-		if isHandled(j.notice, r.addr) {
+		if !slices.Contains(part.targets, r.addr) {
 			m.Told = append(m.Told, r.addr)
 		}
 	}
@@ -38,15 +38,14 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notificati
 		return result{err: err}
 	}
 	if err != nil { // the relay refuses this mail for all recipients
-		for _, r := range m.To {
-			if !slices.Contains(m.Told, r) {
-				refused = append(refused, Refusal{r, err})
-			}
+		for _, addr := range part.targets {
+			refused = append(refused, Refusal{addr, err})
 		}
 	}
-	isNamed := func(addr string) bool { return slices.Contains(to, recipient{addr, true}) }
+	isNamed := func(addr string) bool { return slices.Contains(part.to, recipient{addr, true}) }
+	isAccepted := func(addr string) bool { return slices.Contains(part.targets, addr) && refusalOf(refused, addr) == nil }
 	nobody := !slices.ContainsFunc(m.To, func(addr string) bool {
-		return isNamed(addr) && !slices.ContainsFunc(refused, func(r Refusal) bool { return r.To == addr })
+		return isNamed(addr) && (isAccepted(addr) || isHandled(j.notice.Told, addr))
 	})
 	var out result
 	for _, r := range refused {
@@ -57,7 +56,7 @@ func (w *Worker) sendMail(ctx context.Context, j job, to []recipient, notificati
 		}
 	}
 	for _, addr := range m.To {
-		if !slices.Contains(m.Told, addr) && !slices.ContainsFunc(refused, func(r Refusal) bool { return r.To == addr }) {
+		if isAccepted(addr) {
 			out.told = append(out.told, addr)
 		}
 	}
@@ -79,11 +78,11 @@ func (w *Worker) raiseLoginAlarm(ctx context.Context, err error) {
 	}
 }
 
-func (w *Worker) message(ctx context.Context, j job, notification func() (*Notification, error)) (Message, error) {
+func (w *Worker) message(ctx context.Context, j job) (Message, error) {
 	if isAboutAlarms(j.notice) {
 		return w.alarmMessage(ctx, j).mail(), nil
 	}
-	s, err := notification()
+	s, err := w.notification(ctx, j)
 	if err != nil {
 		return Message{}, err
 	}

@@ -27,13 +27,20 @@ type content struct {
 func (s *Notification) Mail() (Message, error) {
 	c := s.content()
 	html, err := c.html()
-	return Message{ID: s.id(), Date: s.Notice.At, Subject: "[symkeep] " + c.Title, Text: c.text(), HTML: html}, err
+	m := Message{ID: s.id(), Date: s.Notice.At, Subject: "[symkeep] " + c.Title, Text: c.text(), HTML: html}
+	if s.fixed != nil {
+		m.InReplyTo = s.fixed.ID
+	}
+	return m, err
 }
 
 func (s *Notification) content() content {
 	c := content{Title: s.title(), Color: outcomeColors[s.Outcome]}
 	if s.Outcome == catalog.OutcomeFailed && !s.NeedsAction {
 		c.Color = amber
+	}
+	if len(s.caveats()) > 0 {
+		c.Color = grey
 	}
 	if s.invented {
 		c.Meaning = "This is a test email. It does not refer to a real package."
@@ -49,18 +56,21 @@ func (s *Notification) content() content {
 		c.Findings = append(c.Findings, oneLine(l))
 	}
 	p := s.Package
-	var job, pusher, policy string
+	var job, pusher, policy, counts string
 	if p.Origin != nil {
 		job, pusher = p.Origin.Job, p.Origin.Pusher()
 	}
 	if judged := catalog.PolicyOf(p.Judged); !judged.IsZero() {
 		policy = judged.String()
 	}
+	if s.Outcome != catalog.OutcomeFailed || p.Errors > 0 { // otherwise a retry has removed them
+		counts = fmt.Sprintf("%s, %s, %s", render.Count(p.Errors, "error"), render.Count(p.Warnings, "warning"), render.Count(p.Infos, "informational finding"))
+	}
 	c.Build = facts(fact{"Platform", s.platforms()}, fact{"Branch", p.Labels[catalog.LabelBranch]}, fact{"Commit", p.Labels[catalog.LabelCommit]}, fact{jobFact, job})
 	c.Details = facts(
 		fact{"Package", string(p.ID)},
 		fact{"Files", fmt.Sprintf("%s, %s", render.Number(p.Files), render.Size(p.Bytes))},
-		fact{"Findings", fmt.Sprintf("%s, %s, %s", render.Count(p.Errors, "error"), render.Count(p.Warnings, "warning"), render.Count(p.Infos, "informational finding"))},
+		fact{"Findings", counts},
 		fact{"Policy", policy},
 		fact{"Pushed by", pusher},
 		fact{"Comment", p.Comment},

@@ -197,7 +197,7 @@ func TestMailOutcomes(t *testing.T) {
 		{catalog.OutcomeFixed, catalog.StateGood, 0, "[symkeep] fixed: P 1", "replaces one that failed."},
 		{catalog.OutcomeFailed, catalog.StateFailed, 1, "[symkeep] failed: P 1 (1 error)", "Fix the errors"},
 		{catalog.OutcomeStuck, catalog.StateStuck, 0, "[symkeep] stuck: P 1", "Validation did not finish: a file is lost."},
-		{catalog.OutcomeGood, catalog.StateTrashed, 0, "[symkeep] good: P 1", "The package is now trashed."}, // moved on before the mail
+		{catalog.OutcomeGood, catalog.StateTrashed, 0, "[symkeep] good: P 1", "The package has since been deleted."}, // moved on before the mail
 	} {
 		p := catalog.Package{ID: pkgID, Product: "P", Version: "1", State: tt.state, Errors: tt.errors, Reason: "a file is lost"}
 		m := mailOf(t, p, nil, home, tt.outcome)

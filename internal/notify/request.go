@@ -10,17 +10,17 @@ import (
 )
 
 // sendRequest sends a notice to a webhook, GitHub or GitLab.
-func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) result {
+func (w *Worker) sendRequest(ctx context.Context, j job, part delivery) result {
 	target := part.channel.target
 	log := w.Log.With("seq", j.notice.Seq, "package", j.notice.Package, "to", target)
-	err := w.request(ctx, j, part, notification)
+	err := w.request(ctx, j, part.rule)
 	if answerOf(err).Status == http.StatusUnauthorized {
 		w.raiseUnauthorized(ctx, part.rule)
 	}
 	switch {
 	case err == nil:
 		log.Info("notification sent")
-	case errors.Is(err, errOutdated):
+	case errors.Is(err, errNoStatus):
 		log.Info("commit status not set", "err", err)
 	case errors.Is(err, errNoCommit): // for example a local build, whose commit was never pushed
 		log.Warn("commit status not set", "err", err)
@@ -35,9 +35,9 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery, notifica
 }
 
 // request makes one attempt to send a notification.
-func (w *Worker) request(ctx context.Context, j job, part delivery, notification func() (*Notification, error)) error {
+func (w *Worker) request(ctx context.Context, j job, r catalog.NotifyRule) error {
 	var err error
-	r, secret := part.rule, ""
+	secret := ""
 	if r.Secret != "" {
 		if secret, err = w.Secrets.Secret(r.Secret); err != nil {
 			return fmt.Errorf("%w: %w", ErrDown, err)
@@ -46,17 +46,20 @@ func (w *Worker) request(ctx context.Context, j job, part delivery, notification
 	if isAboutAlarms(j.notice) {
 		return w.client.callWebhook(ctx, w.alarmMessage(ctx, j), r, secret)
 	}
-	s, err := notification()
-	if err != nil {
+	shown := j
+	if r.SetsStatus() {
+		if shown, err = w.chooseStatus(ctx, j, r); err != nil {
+			return err
+		}
+	}
+	s, err := w.notification(ctx, shown)
+	switch {
+	case err != nil:
 		return fmt.Errorf("%w: %w", errLater, err)
+	case r.SetsStatus():
+		return w.client.setStatus(ctx, j.pkg, s, r, secret)
 	}
-	if !r.SetsStatus() {
-		return w.client.callWebhook(ctx, s, r, secret)
-	}
-	if err := w.checkOrder(ctx, j.notice.Seq, s.Package, part); err != nil {
-		return err
-	}
-	return w.client.setStatus(ctx, s, r, secret)
+	return w.client.callWebhook(ctx, s, r, secret)
 }
 
 // raiseUnauthorized raises the alarm about a 401, which only an operator can end. The text is the same for all

@@ -16,7 +16,7 @@ func TestSendTest(t *testing.T) {
 	cfg := notify.DefaultConfig()
 	cfg.Cluster = cluster
 	w, err := notify.NewWorker(cfg, notify.Deps{
-		Outbox: o, Relay: relay(t, s, "smtp://%s", ""), Jitter: func() float64 { return 1 },
+		Outbox: o, Packages: o, Relay: relay(t, s, "smtp://%s", ""), Jitter: func() float64 { return 1 },
 		Node: func(catalog.NodeID) string { return "n1" }, Alarm: o.alarm, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

@@ -69,19 +69,19 @@ func statusCommit(r catalog.NotifyRule, p catalog.Package) string {
 	return cmp.Or(p.Labels[catalog.LabelHead], p.Labels[catalog.LabelCommit])
 }
 
-// setStatus sets the status of the package's commit. It returns the errors of post, and errNoCommit.
-func (c client) setStatus(ctx context.Context, s *Notification, r catalog.NotifyRule, token string) error {
+// setStatus makes the status of p's commit show s. It returns the errors of post, and errNoCommit.
+func (c client) setStatus(ctx context.Context, p catalog.Package, s *Notification, r catalog.NotifyRule, token string) error {
 	set := c.setGitHubStatus
 	if isGitLab(r) {
 		set = c.setGitLabStatus
 	}
-	body := status{State: stateOf(s.Outcome, isGitLab(r)), TargetURL: s.link(), Description: s.summary(), Context: statusName(s.Package)}
-	err := set(ctx, r, s.Package, body, token)
+	body := status{State: stateOf(s.Outcome, isGitLab(r)), TargetURL: s.link(), Description: s.summary(), Context: statusName(p)}
+	err := set(ctx, r, p, body, token)
 	if unknownCommit().MatchString(answerOf(err).Text) {
 		err = errNoCommit
 	}
 	if err != nil {
-		return fmt.Errorf("status of commit %s of %s: %w", statusCommit(r, s.Package), oneLine(s.Package.Labels[catalog.LabelRepo]), err)
+		return fmt.Errorf("status of commit %s of %s: %w", statusCommit(r, p), oneLine(p.Labels[catalog.LabelRepo]), err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (c client) setGitHubStatus(ctx context.Context, r catalog.NotifyRule, p cat
 
 func stateOf(o catalog.Outcome, gitlab bool) string {
 	switch {
-	case o == catalog.OutcomeGood, o == catalog.OutcomeFixed:
+	case isGood(o):
 		return "success"
 	case gitlab:
 		return "failed"
@@ -132,14 +132,24 @@ var fourBytes = lazyre.New(`[\x{10000}-\x{10FFFF}]`)
 // summary returns the text for the status of a commit.
 func (s *Notification) summary() string {
 	p := s.Package
+	var text, detail string
 	switch {
 	case s.Outcome == catalog.OutcomeStuck:
-		return render.Clip("No verdict: "+fourBytes().ReplaceAllString(oneLine(p.Reason), "\uFFFD"), maxSummary-len(render.Ellipsis))
+		text, detail = "No verdict", fourBytes().ReplaceAllString(oneLine(p.Reason), "\uFFFD")
+	case s.Outcome == catalog.OutcomeFailed && p.Errors == 0:
+		text = "Validation failed"
 	case s.Outcome == catalog.OutcomeFailed:
-		return render.Clip(fmt.Sprintf("%s: %s", render.Count(p.Errors, "error"), s.codes(catalog.Error)), maxSummary-len(render.Ellipsis))
+		text, detail = render.Count(p.Errors, "error"), s.codes(catalog.Error)
 	case p.Warnings > 0:
-		text := fmt.Sprintf("%s, %s: %s", render.Count(p.Files, "file"), render.Count(p.Warnings, "warning"), s.codes(catalog.Warning))
-		return render.Clip(text, maxSummary-len(render.Ellipsis))
+		text, detail = render.Count(p.Files, "file")+", "+render.Count(p.Warnings, "warning"), s.codes(catalog.Warning)
+	default:
+		text = render.Count(p.Files, "file") + ", no warnings"
 	}
-	return render.Count(p.Files, "file") + ", no warnings"
+	if change := s.change(); change != "" {
+		text += " (the package has since been " + change + ")"
+	}
+	if detail != "" {
+		text += ": " + detail
+	}
+	return render.Clip(text, maxSummary-len(render.Ellipsis))
 }

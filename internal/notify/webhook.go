@@ -49,6 +49,17 @@ type Event struct {
 	Platforms []string `json:"platforms,omitempty"` // such as "Linux arm64"
 
 	NeedsAction bool `json:"needs_action,omitempty"` // the package failed or is stuck, and belongs to a release or to the main branch
+
+	Fixes    *EventFailure `json:"fixes,omitempty"`    // for the outcome fixed
+	Since    string        `json:"since,omitempty"`    // what has happened to the package since: deleted, purged or retried
+	Outdated bool          `json:"outdated,omitempty"` // the webhook has accepted a later message about the product and branch
+}
+
+// An EventFailure identifies the failed verdict that a package has fixed.
+type EventFailure struct {
+	ID      string            `json:"id"` // of the message about it
+	Package catalog.PackageID `json:"package"`
+	Version string            `json:"version"`
 }
 
 // An EventFinding is one finding in an Event.
@@ -72,7 +83,7 @@ func (s *Notification) Event() Event {
 	e := Event{
 		ID: s.id(), Text: s.chat(), Outcome: s.Outcome, Time: s.Notice.At.UTC(), Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels,
 		Files: p.Files, Errors: p.Errors, Warnings: p.Warnings, Infos: p.Infos, Findings: []EventFinding{}, URL: s.link(), Test: s.Test,
-		Platforms: p.Platforms, NeedsAction: s.NeedsAction,
+		Platforms: p.Platforms, NeedsAction: s.NeedsAction, Fixes: s.fixed, Since: s.change(), Outdated: s.outdated,
 	}
 	switch s.Outcome {
 	case catalog.OutcomeGood, catalog.OutcomeFixed:

@@ -26,26 +26,33 @@ type Outbox interface {
 	HasRules() bool
 	// Retries changes when somebody asks to retry notices.
 	Retries() uint64
-	// Pending returns at most limit notices that are pending and due, by Seq, without those that skip reports true for.
-	Pending(ctx context.Context, limit int, skip func(seq uint64) bool) ([]catalog.Notice, error)
-	// Unsent returns the pending notices by Seq, including those that are not due.
-	Unsent(ctx context.Context) ([]catalog.Notice, error)
-	// AnyLater reports whether match is true for a notice after seq and its package. It sees all notices that the
-	// cluster has committed, in any state. match must not call the Outbox.
-	AnyLater(ctx context.Context, seq uint64, match func(catalog.Notice, catalog.Package) bool) (bool, error)
-	// FixesFailure reports whether the good package p replaces a failed one.
-	FixesFailure(ctx context.Context, p catalog.Package) (bool, error)
+	// ClusterTime returns the time by which Notice.Next counts.
+	ClusterTime() catalog.ClusterTime
+	// NoticesAfter returns at most limit notices in any state, by Seq. It omits those before the oldest pending one.
+	NoticesAfter(seq uint64, limit int) ([]catalog.Notice, error)
+	// Notice returns one notice.
+	Notice(seq uint64) (catalog.Notice, error)
+	// CatchUp waits until this node has applied all that the cluster has committed.
+	CatchUp(ctx context.Context) error
+	// Mark records what became of a notice, through the log. It omits what the feature level cannot store.
+	Mark(ctx context.Context, m Mark) error
+}
+
+// Packages is what the worker needs to know about the packages of notices.
+type Packages interface {
+	// Subject returns the package of a notice; errors wrap catalog.ErrNotFound for a lost one.
+	Subject(n catalog.Notice) (catalog.NoticeSubject, error)
+	// Files returns at most limit files with the findings of a notice's verdict, numbered from first on; none at the end.
+	Files(n catalog.Notice, first, limit int) ([]catalog.File, error)
+	// Platforms returns the value for catalog.Package.Platforms.
+	Platforms(p catalog.Package) ([]string, error)
+	// FixedFailure returns the failure that p fixed when it became good, if any.
+	FixedFailure(ctx context.Context, p catalog.Package) (catalog.Fix, error)
 	// FailureNeedsAction reports whether the failed or stuck package p belongs to a release or to the main branch.
 	FailureNeedsAction(ctx context.Context, p catalog.Package) (bool, error)
-	// Package returns a package; errors wrap catalog.ErrNotFound for a lost one.
-	Package(ctx context.Context, id catalog.PackageID) (catalog.Package, error)
-	// Platforms returns the value for catalog.Package.Platforms.
-	Platforms(ctx context.Context, p catalog.Package) ([]string, error)
-	// Files returns at most limit files of a package, numbered from first on, by
-	// number; none at the end.
-	Files(ctx context.Context, id catalog.PackageID, first, limit int) ([]catalog.File, error)
-	// Mark records what became of a notice, through the log.
-	Mark(ctx context.Context, m Mark) error
+	// CommitStatus returns the event that decides the status of p, among the pushes of the commit that share it: the newest
+	// unfixed failure, or else the newest good verdict. Seq is 0 if there is none.
+	CommitStatus(ctx context.Context, p catalog.Package, commit string, shares func(catalog.Package) bool) (catalog.Notice, error)
 }
 
 // A Mark is the outcome of one attempt to send a notice.
@@ -56,6 +63,7 @@ type Mark struct {
 	Delay    time.Duration // while pending: not due again before it has passed
 	Error    string        // of this attempt; empty when sent
 	Told     []string      // as in catalog.Notice
+	Fixes    *catalog.Fix  // likewise
 }
 
 // Config of a Worker.
@@ -97,13 +105,14 @@ func (c Config) Validate() error {
 }
 
 const (
-	batch        = 32  // notices read at once
-	filesPage    = 500 // files read at once
-	maxErrorText = 1000
-	parallel     = 4               // notices for the mail relay or one webhook at the same time
-	perToken     = 32              // requests with one token at the same time; GitHub allows 100
-	lockout      = 10              // longer pauses, where the relay refuses us
-	markFor      = 2 * time.Second // after the end of leadership
+	batch         = 256 // notices read at once
+	filesPage     = 500 // files read at once
+	maxErrorText  = 1000
+	parallel      = 4               // notices for the mail relay or one webhook at the same time
+	maxUnrecorded = 32              // attempts on one channel that a change of the leader may repeat
+	perToken      = 32              // requests with one token at the same time; GitHub allows 100
+	lockout       = 10              // longer pauses, where the relay refuses us
+	markFor       = 2 * time.Second // after the end of leadership
 )
 
 // A Worker sends what the outbox owes.
@@ -115,13 +124,14 @@ type Worker struct {
 
 // Deps are what a Worker works with. None is optional but Relay, Secrets and Node.
 type Deps struct {
-	Outbox  Outbox
-	Relay   *Relay // nil when this node has none: mails wait
-	Secrets SecretFile
-	Jitter  func() float64              // 0 to 1, spreads retries
-	Node    func(catalog.NodeID) string // name of a node, whatever became of it; nil: its id
-	Alarm   func(ctx context.Context, code catalog.AlarmCode, text string) error
-	Log     *slog.Logger
+	Outbox   Outbox
+	Packages Packages
+	Relay    *Relay // nil when this node has none: mails wait
+	Secrets  SecretFile
+	Jitter   func() float64              // 0 to 1, spreads retries
+	Node     func(catalog.NodeID) string // name of a node, whatever became of it; nil: its id
+	Alarm    func(ctx context.Context, code catalog.AlarmCode, text string) error
+	Log      *slog.Logger
 }
 
 // NewWorker makes a worker; errors are those of Config.Validate.
@@ -139,28 +149,27 @@ func (w *Worker) Run(ctx context.Context) error {
 		w.Log.Warn("mail relay's certificate is not verified", "relay", w.Relay.String())
 	}
 	d := newDispatcher(w)
-	defer d.stop(ctx)
-	look := time.NewTimer(w.cfg.Poll) // the leader before may still be recording what it sent
+	look := time.NewTicker(w.cfg.Poll) // before the first tick, the leader before may still be recording what it sent
 	defer look.Stop()
 	quiet := quietlog.Omit(w.Log)
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return nil
-		case e := <-d.ends:
-			if pause := d.complete(ctx, e); pause > 0 && ctx.Err() == nil {
-				if e.last != nil {
-					e = *e.last
-				}
-				w.Log.Warn(e.part.channel.target+" not sent, will retry", "seq", e.seq, "delay", pause.Round(time.Millisecond), "err", e.result.err)
-			}
+			continue
+		case done := <-d.ended:
+			done()
 		case <-look.C:
+			d.prune()
 		}
-		look.Reset(w.cfg.Poll)
 		if err := d.poll(ctx); err != nil && ctx.Err() == nil {
 			quiet.Warn("cannot read the notification queue, will retry", "err", err)
 		}
 	}
+	for d.running > 0 {
+		done := <-d.ended
+		done()
+	}
+	return nil
 }
 
 // Missing says what this node lacks to send notifications when it leads, and what to do. It is empty if nothing is missing.

@@ -26,8 +26,8 @@ type outbox struct {
 	marks    []notify.Mark
 	alarms   []string
 	active   []catalog.Alarm
-	due      map[uint64]time.Time
-	term     context.Context // of the worker that looked last
+	began    time.Time       // of cluster time
+	term     context.Context // of the worker that started last
 	failMark int             // so many marks fail first
 	changed  chan struct{}
 	looks    chan struct{} // non-nil: told of every look while Run is not stopping
@@ -40,11 +40,15 @@ func newOutbox(n int) *outbox {
 	o := &outbox{
 		settings: catalog.Settings{Replicas: 1, MailFrom: "symkeep@corp.example", MailTo: []string{"a@corp.example", "b@corp.example"}},
 		packages: map[catalog.PackageID]catalog.Package{}, files: map[catalog.PackageID][]catalog.File{},
-		due: map[uint64]time.Time{}, changed: make(chan struct{}, 1000),
+		began: time.Now(), changed: make(chan struct{}, 1000),
 	}
 	for i := range n {
 		p, files := failedPackage()
 		p.ID = catalog.PackageID(fmt.Sprintf("01JD3Z%020d", i))
+		p.VerdictIndex = uint64(100 + i)
+		if i > 0 { // each has a series of its own
+			p.Labels = map[string]string{"branch": fmt.Sprint("topic", i)}
+		}
 		o.packages[p.ID], o.files[p.ID] = p, files
 		nt := notice()
 		nt.Seq, nt.Package = uint64(100+i), p.ID
@@ -74,13 +78,7 @@ func (o *outbox) Alarms() []catalog.Alarm {
 	return o.active
 }
 
-func (o *outbox) Unsent(context.Context) ([]catalog.Notice, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(o.notices), func(n catalog.Notice) bool { return n.State != catalog.NoticePending }), nil
-}
-
-func (o *outbox) Platforms(_ context.Context, p catalog.Package) ([]string, error) {
+func (o *outbox) Platforms(p catalog.Package) ([]string, error) {
 	return p.Platforms, nil
 }
 
@@ -92,51 +90,79 @@ func (o *outbox) Retries() uint64 {
 	return o.retries
 }
 
-func (o *outbox) AnyLater(_ context.Context, seq uint64, match func(catalog.Notice, catalog.Package) bool) (bool, error) {
+// CommitStatus lets every later good package fix a failure.
+func (o *outbox) CommitStatus(_ context.Context, _ catalog.Package, _ string, shares func(catalog.Package) bool) (catalog.Notice, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.notices, func(n catalog.Notice) bool { return n.Seq > seq && match(n, o.packages[n.Package]) }), nil
+	for _, n := range slices.Backward(o.notices) {
+		if p := o.packages[n.Package]; p.State.Decided() && shares(p) {
+			return n, nil
+		}
+	}
+	return catalog.Notice{}, nil
 }
 
 func (o *outbox) FailureNeedsAction(_ context.Context, p catalog.Package) (bool, error) {
 	return !p.IsPullRequest(), nil
 }
 
-func (o *outbox) FixesFailure(_ context.Context, p catalog.Package) (bool, error) {
-	return o.failed[p.ID], nil
+func (o *outbox) FixedFailure(_ context.Context, p catalog.Package) (catalog.Fix, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.failed[p.ID] {
+		return catalog.Fix{}, nil
+	}
+	return catalog.Fix{Package: o.notices[0].Package, Seq: o.notices[0].Seq}, nil
 }
 
-func (o *outbox) Pending(ctx context.Context, limit int, skip func(uint64) bool) ([]catalog.Notice, error) {
+func (o *outbox) ClusterTime() catalog.ClusterTime {
+	return catalog.ClusterTime(time.Since(o.began).Milliseconds())
+}
+
+func (o *outbox) CatchUp(ctx context.Context) error { return ctx.Err() }
+
+func (o *outbox) NoticesAfter(seq uint64, limit int) (list []catalog.Notice, err error) {
+	o.mu.Lock()
+	term := o.term
+	for _, n := range o.notices {
+		if n.Seq > seq && len(list) < limit {
+			list = append(list, n)
+		}
+	}
+	o.mu.Unlock()
 	if o.looks != nil {
 		select {
 		case o.looks <- struct{}{}:
-		case <-ctx.Done():
+		case <-term.Done():
 		}
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.term = ctx
-	var due []catalog.Notice
-	for _, n := range o.notices {
-		if n.State == catalog.NoticePending && len(due) < limit && !time.Now().Before(o.due[n.Seq]) && (skip == nil || !skip(n.Seq)) {
-			due = append(due, n)
-		}
-	}
-	return due, nil
+	return list, nil
 }
 
-func (o *outbox) Package(_ context.Context, id catalog.PackageID) (catalog.Package, error) {
+func (o *outbox) Notice(seq uint64) (catalog.Notice, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	p, ok := o.packages[id]
-	if !ok {
-		return p, catalog.ErrNotFound
-	}
-	return p, nil
+	return o.notices[slices.IndexFunc(o.notices, func(n catalog.Notice) bool { return n.Seq == seq })], nil
 }
 
-func (o *outbox) Files(_ context.Context, id catalog.PackageID, first, limit int) ([]catalog.File, error) {
-	fs := o.files[id]
+func (o *outbox) Subject(n catalog.Notice) (catalog.NoticeSubject, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	p, ok := o.packages[n.Package]
+	subject := catalog.NoticeSubject{Package: p, Outcome: catalog.OutcomeGood, Retried: p.State == catalog.StateCommitted}
+	switch {
+	case !ok:
+		return subject, catalog.ErrNotFound
+	case n.Kind == catalog.NoticeStuck:
+		subject.Outcome = catalog.OutcomeStuck
+	case p.State == catalog.StateFailed || p.Errors > 0 || subject.Retried:
+		subject.Outcome = catalog.OutcomeFailed
+	}
+	return subject, nil
+}
+
+func (o *outbox) Files(n catalog.Notice, first, limit int) ([]catalog.File, error) {
+	fs := o.files[n.Package]
 	return fs[min(first, len(fs)):min(first+limit, len(fs))], nil
 }
 
@@ -155,7 +181,7 @@ func (o *outbox) Mark(ctx context.Context, m notify.Mark) error {
 	for i := range o.notices {
 		if n := &o.notices[i]; n.Seq == m.Seq {
 			n.State, n.Attempts, n.Error, n.Told = m.State, m.Attempts, m.Error, m.Told
-			o.due[n.Seq] = time.Now().Add(m.Delay)
+			n.Next, n.Fixes = o.ClusterTime()+catalog.ClusterTime(m.Delay.Milliseconds()), m.Fixes
 		}
 	}
 	return nil
@@ -204,13 +230,16 @@ func startWith(t *testing.T, o *outbox, r *notify.Relay, secrets notify.SecretFi
 	}
 	log = &lockedBuilder{}
 	w, err := notify.NewWorker(cfg, notify.Deps{
-		Outbox: o, Relay: r, Secrets: secrets, Jitter: func() float64 { return 1 },
+		Outbox: o, Packages: o, Relay: r, Secrets: secrets, Jitter: func() float64 { return 1 },
 		Node: func(catalog.NodeID) string { return "node-2" }, Alarm: o.alarm, Log: slog.New(slog.NewTextHandler(log, nil)),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
+	o.mu.Lock()
+	o.term = ctx
+	o.mu.Unlock()
 	done := make(chan error, 1)
 	go func() { done <- w.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
@@ -242,7 +271,7 @@ func (l *lockedBuilder) String() string {
 
 func TestWorkerSendsEveryNotice(t *testing.T) {
 	s := startServer(t, &server{})
-	o := newOutbox(50) // more than a batch
+	o := newOutbox(50)
 	start(t, o, relay(t, s, "smtp://%s", ""), nil)
 	o.settle(t)
 	ids := map[string]int{}
@@ -457,8 +486,7 @@ func TestWorkerWithoutRelay(t *testing.T) {
 		<-o.looks
 	}
 	stop()
-	o.looks = nil
-	if due, _ := o.Pending(t.Context(), 9, nil); len(due) != 2 || len(o.marks) != 1 || !strings.Contains(o.marks[0].Error, "--smtp-url") {
+	if due := o.pending(); len(due) != 2 || len(o.marks) != 1 || !strings.Contains(o.marks[0].Error, "--smtp-url") {
 		t.Errorf("pending = %d, marks = %+v, want 2, and one that names the flag", len(due), o.marks)
 	}
 	if n := strings.Count(log.String(), "level=WARN"); n != 1 {

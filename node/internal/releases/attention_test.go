@@ -220,8 +220,8 @@ func TestOnlyItsOwnVersionFixesARelease(t *testing.T) {
 			fixes   bool
 		}{{"2.0.0", false}, {"1.3.1", !givenUp}} {
 			p, _ := w.FSM.Package(w.push("app", tt.version+" good a tag=v"+tt.version))
-			if got, err := w.FixesFailure(t.Context(), p); got != tt.fixes || err != nil {
-				t.Errorf("given up: %t: FixesFailure(%s) = %t, %v", givenUp, tt.version, got, err)
+			if got, err := w.FixedFailure(t.Context(), p); (got.Package != "") != tt.fixes || err != nil {
+				t.Errorf("given up: %t: FixedFailure(%s) = %+v, %v", givenUp, tt.version, got, err)
 			}
 		}
 	}

@@ -69,8 +69,8 @@ func TestFixesFailure(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := w.FixesFailure(t.Context(), p); got != want || err != nil {
-			t.Errorf("%s: FixesFailure = %t, %v, want %t", history, got, err, want)
+		if got, err := w.FixedFailure(t.Context(), p); (got.Package != "") != want || err != nil {
+			t.Errorf("%s: FixedFailure = %+v, %v, want %t", history, got, err, want)
 		}
 		r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: history, Version: p.Version})
 		if isOneJob := len(p.Labels) == 0; err != nil || want && isOneJob && !r.Complete {

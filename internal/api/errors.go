@@ -21,7 +21,7 @@ type Error struct {
 
 	Status int `json:"-"`
 
-	upstreamDown string // the header HeaderUpstreamDown
+	miss missHeaders
 }
 
 // Error codes, one per sentinel.

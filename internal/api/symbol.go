@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,42 @@ const HeaderProbe = "X-Symkeep-Probe"
 
 // ErrUpstreamDown comes together with catalog.ErrNotFound if an answer has HeaderUpstreamDown.
 var ErrUpstreamDown = errors.New("an upstream is down")
+
+// HeaderNoBinary, in the 404 of a probe for a dSYM, says that the binary with that UUID is missing too. Older nodes never send it.
+const HeaderNoBinary = "X-Symkeep-No-Binary"
+
+// A MissError is catalog.ErrNotFound with the details that a node has sent.
+type MissError struct {
+	Uncertain bool // an upstream may have the file, but has failed or is still being asked
+	NoBinary  bool // see HeaderNoBinary
+}
+
+// Error implements error.
+func (*MissError) Error() string { return catalog.ErrNotFound.Error() }
+
+// Unwrap returns catalog.ErrNotFound.
+func (*MissError) Unwrap() error { return catalog.ErrNotFound }
+
+type missHeaders struct {
+	MissError
+	upstreamDown string
+}
+
+func readMissHeaders(h http.Header) missHeaders {
+	return missHeaders{MissError{Uncertain: h.Get(upstream.HeaderReason) != "", NoBinary: h.Get(HeaderNoBinary) != ""}, h.Get(HeaderUpstreamDown)}
+}
+
+// HasToken reports whether requests carry a token.
+func (c *Client) HasToken() bool { return c.token.Load() != nil }
+
+// Fingerprint returns a hash of the server's address and the credentials.
+func (c *Client) Fingerprint() string {
+	var secret string
+	if token := c.token.Load(); token != nil {
+		secret = token.secret
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", c.base, c.user, secret)))
+}
 
 // UseDebuggerToken is UseToken for a client that only requests symbols. It also accepts a token for debuggers, which may be sent
 // without https.
@@ -75,10 +112,10 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 		resp, err = c.repeat(req)
 	}
 	switch e, _ := errors.AsType[*Error](err); {
-	case hasStatus(err, http.StatusNotFound) && e.upstreamDown != "":
-		return nil, fmt.Errorf("%s: %w: %w: %.80s", path, catalog.ErrNotFound, ErrUpstreamDown, e.upstreamDown)
+	case hasStatus(err, http.StatusNotFound) && e.miss.upstreamDown != "":
+		return nil, fmt.Errorf("%s: %w: %w: %.80s", path, &MissError{Uncertain: true}, ErrUpstreamDown, e.miss.upstreamDown)
 	case hasStatus(err, http.StatusNotFound):
-		return nil, fmt.Errorf("%s: %w", path, catalog.ErrNotFound)
+		return nil, fmt.Errorf("%s: %w", path, &e.miss.MissError)
 	case hasStatus(err, http.StatusUnauthorized):
 		return nil, fmt.Errorf("%s: the token is missing, invalid or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file: %w", c.base, ErrRefused)
 	}

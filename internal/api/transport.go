@@ -194,7 +194,7 @@ func (c *caller) readError(resp *http.Response) *Error {
 	if to := resp.Header.Get("Location"); resp.StatusCode < 400 && to != "" {
 		e.Code, e.Message = CodeWrongServer, fmt.Sprintf("the server returned %s and redirects to %.200s; use that address for --server", resp.Status, to)
 	}
-	e.Status, e.upstreamDown = resp.StatusCode, resp.Header.Get(HeaderUpstreamDown)
+	e.Status, e.miss = resp.StatusCode, readMissHeaders(resp.Header)
 	return e
 }
 

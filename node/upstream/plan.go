@@ -111,6 +111,11 @@ func (p plan) within(r upstream.Relay) plan {
 	return p
 }
 
+// AsksOwn reports whether a request with a scope may be forwarded to an internal upstream.
+func (s *Service) AsksOwn(scope catalog.Scope, k symid.Key) bool {
+	return len(s.plan(k, s.hiddenFrom(scope, k)).within(upstream.Relay{OwnOnly: true}).asks()) > 0
+}
+
 func (p plan) readsAny() bool { return slices.ContainsFunc(p.choices, choice.readable) }
 
 // asks returns the folders of the upstreams that may be asked.

@@ -272,5 +272,7 @@ func (d *Handler) finishMiss(rc *fasthttp.RequestCtx, r *resolution, at time.Tim
 	case !r.probe && len(rc.Request.Header.Peek(api.HeaderProbe)) == 0:
 		from, _ := d.proxies.Client(rc)
 		d.cfg.Misses.Add(&r.symbol, from, at)
+	default:
+		d.addBinaryHint(rc, r.lookup)
 	}
 }

@@ -13,9 +13,11 @@ import (
 )
 
 // TakesBody implements symhttp.Debuggers.
-func (d *Handler) TakesBody(path string) bool { return d.cfg.Profiler != nil && profiler.HasPath(path) }
+func (d *Handler) TakesBody(path string) bool {
+	return isSourceQuery(path) || d.cfg.Profiler != nil && profiler.HasPath(path)
+}
 
-// answerProfiler answers a request for symbolication. It needs the same token as a debugger. Unlike debuggers, the clients get errors
+// answerProfiler answers a request for symbolication, or a source query. It needs the same token as a debugger. Unlike debuggers, the clients get errors
 // with a status and a text, because they do not remember them.
 func (d *Handler) answerProfiler(rc *fasthttp.RequestCtx, path, secret string) {
 	if rc.IsOptions() {
@@ -30,6 +32,8 @@ func (d *Handler) answerProfiler(rc *fasthttp.RequestCtx, path, secret string) {
 	case !rc.IsPost():
 		rc.Response.Header.Set("Allow", http.MethodPost)
 		err = symhttp.Refuse(http.StatusMethodNotAllowed, "method %s is not allowed for %s: use POST", symhttp.MethodLabel(rc), symhttp.Clip(path))
+	case isSourceQuery(path):
+		err = d.answerSourceQuery(&symhttp.Request{RequestCtx: rc, Server: d.server})
 	default:
 		err = d.cfg.Profiler.Answer(&symhttp.Request{RequestCtx: rc, Server: d.server}, path)
 	}

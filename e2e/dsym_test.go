@@ -5,12 +5,18 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -205,4 +211,89 @@ func TestDSYMInstallRefuses(t *testing.T) {
 	install(2, "doesn't quote spaces", "--server", "symbols:8480", filepath.Join(dir, "my tools"))
 	writeProgram(t, filepath.Join(dir, "dsymForUUID"), []byte("#!/bin/sh\n"))
 	install(1, "not written by symkeep", "--server", "symbols:8480", dir)
+}
+
+// countRequests returns the URL of a proxy for a node, and its number of requests.
+func countRequests(t *testing.T, n *node) (string, *atomic.Int64) {
+	target, _ := url.Parse(n.url())
+	var count atomic.Int64
+	server := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		count.Add(1)
+		r.SetURL(target)
+	}})
+	t.Cleanup(server.Close)
+	return server.URL, &count
+}
+
+func TestDSYMRequests(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	clang, _ := filepath.EvalSymlinks(need(t, "clang-19", "clang"))
+	const build = `
+		PATH=$1:$PATH; cd "$2"; mkdir out src
+		for i in $(seq 300); do printf '#line 1 "%s/src/f%d.c"\nint f%d(int n) { return n * %d; }\n' "$2" $i $i $i; done >shop.c
+		echo 'int main(void) { return 0; }' >>shop.c
+		clang -target arm64-apple-macos13 -g -gdwarf-4 -c shop.c
+		ld64.lld -arch arm64 -platform_version macos 13.0 15.0 -undefined dynamic_lookup -o out/Shop shop.o
+		dsymutil out/Shop; llvm-strip out/Shop; llvm-dwarfdump --uuid out/Shop | cut -d' ' -f2`
+	uuid := strings.TrimSpace(command(t, "sh", "-ec", build, "sh", filepath.Dir(clang), dir).stdout)
+	n := newCluster(t, 1, nil).nodes[0]
+	mustRun(t, 0, "", "upstream", "add", "distro", "http://127.0.0.1:1", "--protocol", "debuginfod", "--server", n.url())
+	debugger := strings.TrimSpace(symkeep(t, "token", "create", "--data-dir", n.dir, "--debugger", "desks").stdout)
+	mustRun(t, 0, "", "cluster", "access", "--debuggers", "token", "--data-dir", n.dir)
+	proxy, count := countRequests(t, n)
+	m := newMac(t, "symkeep dsym-for-uuid --install --server "+proxy+"/t/"+debugger)
+	wantRequests := func(what string, most int64) {
+		t.Helper()
+		if got := count.Swap(0); got > most {
+			t.Errorf("%s took %d requests, want at most %d", what, got, most)
+		}
+	}
+	count.Store(0)
+	for range 2 {
+		command(t, "env", "-i", m.script, uuid)
+	}
+	wantRequests("the same miss twice", 1)
+
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "shop", "--version", "1", filepath.Join(dir, "out"))
+	if got := m.lookUp(uuid)[uuid]; got.DBGDSYMPath == "" || got.DBGSourcePath != "" {
+		t.Fatalf("result = %+v, want a dSYM without sources", got)
+	}
+	wantRequests("a package without sources", 7)
+	m.lookUp(uuid)
+	wantRequests("asking again", 3)
+
+	writeProgram(t, filepath.Join(dir, "src", "f7.c"), []byte("int f7(int n) { return n * 7; } // pushed\n"))
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "shop", "--version", "2", "--sources", filepath.Join(dir, "out"))
+	os.Remove(filepath.Join(dir, "src", "f7.c"))
+	got := m.lookUp(uuid)[uuid]
+	wantRequests("two new source files", 5)
+	m.wantSources(got, map[string]string{"f7": "// pushed"})
+	for _, root := range append(slices.Collect(maps.Keys(got.DBGSourcePathRemapping)), got.DBGBuildSourcePath) {
+		if unpushed := filepath.Join(dir, "src", "f8.c"); strings.HasPrefix(unpushed, root) {
+			t.Errorf("the mapping of %s hides %s, which was not pushed", root, unpushed)
+		}
+	}
+}
+
+func TestDSYMScriptSurvives(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, 1, nil).nodes[0]
+	reader := strings.TrimSpace(symkeep(t, "token", "create", "--data-dir", n.dir, "--role", "reader", "developer").stdout)
+	mustRun(t, 0, "", "cluster", "access", "--debuggers", "token", "--data-dir", n.dir)
+	const install, ask = " dsym-for-uuid --install 2>&1; ", "env -i .local/bin/dsymForUUID 0A1B2C3D-0000-3000-8000-00000000C0DE"
+	for _, tt := range []struct{ name, commands, want string }{
+		{"token in a variable", "SYMKEEP_TOKEN=$1 $0" + install, "warning: the script has no token"},
+		{"no token", "$0" + install, "the server requires one"},
+		{"moved into PATH", "cp $0 symkeep; SYMKEEP_TOKEN_FILE=token ./symkeep" + install + "mv symkeep bin; " + ask, "has no dSYM"},
+		{"versioned directory", "mkdir 1 opt; cp $0 1/symkeep; ln -s ../1/symkeep opt; opt/symkeep dsym-for-uuid --install --token-file token; " +
+			"mv 1 2; ln -sf ../2/symkeep opt; " + ask, "has no dSYM"},
+	} {
+		home := t.TempDir()
+		r := command(t, "env", "-i", "-C", home, "HOME="+home, "PATH="+home+"/bin:/usr/bin:/bin", "SYMKEEP_SERVER="+n.url(),
+			"sh", "-ec", "mkdir bin; echo $1 >token; "+tt.commands, bin, reader)
+		if !strings.Contains(r.stdout, tt.want) || strings.Contains(r.stdout+r.stderr, "warning") == (tt.want == "has no dSYM") {
+			t.Errorf("%s: output = %s%s, want %q", tt.name, r.stdout, r.stderr, tt.want)
+		}
+	}
 }

@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -57,9 +55,9 @@ func (e *cacheEntry) hasSources() bool {
 }
 
 // isCurrent reports whether the entry can be used without asking a server.
-func (e *cacheEntry) isCurrent() bool {
-	lostFiles := e.state.ImageBytes > 0 && !e.hasImage() || len(e.state.SourceRoots) > 0 && !e.hasSources()
-	recheckDue := !e.state.RecheckAt.IsZero() && !time.Now().Before(e.state.RecheckAt)
+func (e *cacheEntry) isCurrent(policy missPolicy) bool {
+	lostFiles := e.state.ImageBytes > 0 && !e.hasImage() || len(e.state.SourceRoots) > 0 && !e.hasSources() || !e.has(entrySourcesFile)
+	recheckDue := !e.state.RecheckAt.IsZero() && (policy == askAgain || !time.Now().Before(e.state.RecheckAt))
 	return e.hasDSYM() && !lostFiles && !recheckDue
 }
 
@@ -78,19 +76,21 @@ func (e *cacheEntry) fill(ctx context.Context, from *source) error {
 	f := newFetcher(&e.folder, from, from.progress)
 	var dsymErr, imageErr, sourceErr error
 	if !e.hasDSYM() || isStripped(e.path(e.dsymFile())) {
+		_ = os.Remove(e.path(entrySourcesFile)) // it describes the previous file
 		dsymErr = e.download(ctx, f, dsymKey(e.uuid), e.dsymFile(), &e.state.DSYMBytes)
 	}
 	if !e.hasImage() {
 		imageErr = e.download(ctx, f, imageKey(e.uuid), e.imageFile(), &e.state.ImageBytes)
 	}
+	var lacksSources bool
 	if e.hasDSYM() {
-		sourceErr = e.downloadSources(ctx, f)
+		lacksSources, sourceErr = e.downloadSources(ctx, f)
 	}
 	failed := func(err error) bool { return err != nil && !errors.Is(err, catalog.ErrNotFound) }
 	switch {
 	case failed(dsymErr) || failed(imageErr) || failed(sourceErr):
 		e.state.RecheckAt = time.Now()
-	case !e.hasImage() || !e.hasSources():
+	case !e.hasImage() || lacksSources || !e.hasDSYM():
 		e.state.RecheckAt = time.Now().Add(recheckAfter)
 	default:
 		e.state.RecheckAt = time.Time{}
@@ -113,47 +113,6 @@ func (e *cacheEntry) download(ctx context.Context, f *fetcher, k symid.Key, at s
 	*size = fileBytes(e.path(at))
 	e.state.RecheckAt = time.Now() // if lldb's timeout ends this process, the next one keeps the file and fetches the rest
 	return e.saveState()
-}
-
-// downloadSources returns an error if a retry may bring more files.
-func (e *cacheEntry) downloadSources(ctx context.Context, f *fetcher) error {
-	dsym, err := inspect(e.path(e.dsymFile()))
-	if err != nil {
-		return err
-	}
-	m := &module{Name: e.state.Name, debug: []symid.Key{dsymKey(e.uuid)}, debugFile: dsym, sourceRoots: map[string]string{}}
-	if err := f.fetchSources(ctx, m); err != nil {
-		return err
-	}
-	files := map[string]int{}
-	for source, root := range m.sourceRoots {
-		if f.folder.hasKey(symid.SourceKey(symid.BuildID(e.uuid[:]), source)) {
-			files[root]++
-		}
-	}
-	e.state.SourceRoots = slices.SortedFunc(maps.Keys(files), func(a, b string) int { return cmp.Or(files[b]-files[a], strings.Compare(a, b)) })
-	if m.mayRetry() {
-		return catalog.ErrUnavailable
-	}
-	return nil
-}
-
-// sourceRoot returns the prefix that lldb has to replace in a path from the debug info: the top-level directory of an absolute path, or
-// the leading dots of a relative one. Replacing "/" would also redirect the SDK's headers, which exist on the developer's machine.
-func sourceRoot(source string) string {
-	source = path.Clean(source)
-	if rest, absolute := strings.CutPrefix(source, "/"); absolute {
-		top, _, isDir := strings.Cut(rest, "/")
-		if !isDir {
-			return "/"
-		}
-		return "/" + top
-	}
-	root := "."
-	for ; strings.HasPrefix(source, "../"); source = source[len("../"):] {
-		root = path.Join(root, "..")
-	}
-	return root
 }
 
 // describe returns the entry's part of the output, and stores it in the bundle as well. That copy is where lldb reads the source mapping

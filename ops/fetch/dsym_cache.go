@@ -27,6 +27,15 @@ const (
 type dsymCache struct {
 	root  string // absolute
 	limit int64  // bytes
+
+	lockError error // tests set it to simulate a file system without locks
+}
+
+func (c *dsymCache) lock(f *os.File) error {
+	if c.lockError != nil {
+		return c.lockError
+	}
+	return lockfile.Lock(f)
 }
 
 // A cacheEntry is the locked directory of one UUID.
@@ -35,6 +44,8 @@ type cacheEntry struct {
 	uuid  symid.GUID
 	lock  *os.File
 	state entryState
+
+	unlocked bool // other processes may be using it too
 }
 
 // entryState describes the files in a cacheEntry. It is zero for a new entry.
@@ -42,7 +53,7 @@ type entryState struct {
 	Name        string    `json:"name"`
 	DSYMBytes   int64     `json:"dsym_bytes"`
 	ImageBytes  int64     `json:"image_bytes"`
-	SourceRoots []string  `json:"source_roots,omitempty"` // see sourceRoot; the root with the most files comes first
+	SourceRoots []string  `json:"source_roots,omitempty"` // see sourceRoots
 	Bytes       int64     `json:"bytes"`                  // of all files
 	RecheckAt   time.Time `json:"recheck_at,omitzero"`    // when to ask again for the files that are missing; zero if none is
 }
@@ -77,7 +88,10 @@ func (c *dsymCache) tryOpen(uuid symid.GUID, create int) (*cacheEntry, error) {
 	if e.lock, err = os.OpenFile(e.path(entryLockFile), os.O_RDWR|create, 0o600); err != nil {
 		return nil, err
 	}
-	if err = lockfile.Lock(e.lock); err == nil && !isAtItsPath(e.lock) {
+	if err = c.lock(e.lock); err != nil && !lockfile.Taken(err) { // the file system has no locks, but files are still replaced atomically
+		e.unlocked, err = true, nil
+	}
+	if err == nil && !isAtItsPath(e.lock) {
 		err = fs.ErrNotExist
 	}
 	if err != nil {
@@ -166,7 +180,8 @@ func (c *dsymCache) evict(uuid symid.GUID) bool {
 		return false
 	}
 	defer e.close()
-	return e.remove() == nil
+	mayBeInUse := e.unlocked && isRecent(e.lock.Name())
+	return !mayBeInUse && e.remove() == nil
 }
 
 // list returns the entries, including interrupted downloads. It ignores everything else, because the user chooses the directory.

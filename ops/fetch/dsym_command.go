@@ -39,10 +39,11 @@ func DSYMCommand(env ops.Env) *cobra.Command {
 			"~/.local/bin unless you pass another directory. Xcode doesn't see your shell's environment, so the\n" +
 			"script uses your saved login, or the flags that you passed with --install. The second setting keeps\n" +
 			"Spotlight's search for local dSYMs enabled.\n\n" +
-			"Cached files work offline. If no server responds within 4 seconds, none is contacted for a minute.\n\n" +
+			"Cached files work offline, and a miss is remembered for ten minutes. If no server responds within\n" +
+			"4 seconds, none is contacted for a minute.\n\n" +
 			"The exit status is 0 even if the lookup fails, as lldb requires. The reason is in the key DBGError.",
 		Example: "  symkeep dsym-for-uuid 4C4C4487-5555-3144-A1D2-6E0B8F3C7A19\n" +
-			"  defaults write com.apple.DebugSymbols DBGShellCommands \"$(symkeep dsym-for-uuid --install)\"\n" +
+			"  script=$(symkeep dsym-for-uuid --install) && defaults write com.apple.DebugSymbols DBGShellCommands \"$script\"\n" +
 			"  defaults write com.apple.DebugSymbols DBGSpotlightPaths -array",
 		Args: ops.Args(0, -1, ""),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,7 +51,7 @@ func DSYMCommand(env ops.Env) *cobra.Command {
 				return err
 			}
 			if o.install {
-				return o.installScript(cmd.Flags(), args)
+				return o.installScript(cmd.Context(), cmd.Flags(), args)
 			}
 			return o.run(cmd.Context(), args)
 		},
@@ -62,7 +63,7 @@ func DSYMCommand(env ops.Env) *cobra.Command {
 	f.Var(&o.cacheBytes, "dsym-cache-bytes", "delete the least recently used dSYMs when the cache exceeds `SIZE` (default 10GiB)")
 	f.BoolVar(&o.install, "install", false, "write the script for the DBGShellCommands setting, and print its path")
 	f.Bool("copyExecutable", false, "accepted for lldb; the executable is always downloaded")
-	f.Bool("ignoreNegativeCache", false, "accepted for lldb; misses are never cached")
+	f.BoolVar(&o.askAgain, "ignoreNegativeCache", false, "ask the server again after a recent miss; lldb passes this for explicit requests")
 	for _, name := range []string{"install", "copyExecutable", "ignoreNegativeCache"} {
 		f.SetAnnotation(name, ops.OnlyTyped, []string{"true"})
 	}
@@ -76,6 +77,7 @@ type dsymOptions struct {
 	cacheDir   string
 	cacheBytes ops.SizeFlag
 	install    bool
+	askAgain   bool
 }
 
 func (o *dsymOptions) resolveCacheDir() (err error) {
@@ -99,6 +101,9 @@ func (o *dsymOptions) run(ctx context.Context, args []string) error {
 		cache.limit = *o.cacheBytes.Bytes
 	}
 	finder := dsymFinder{cache: cache, clients: o.servers.Clients}
+	if o.askAgain {
+		finder.policy = askAgain
+	}
 	results := finder.findAll(ctx, args)
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -29,7 +29,21 @@ const (
 	unreachablePrefix = ".unreachable-"
 )
 
-var errNoDSYM = errors.New("the server has no dSYM with this UUID")
+var (
+	errNoDSYM     = errors.New("the server has no dSYM with this UUID")
+	errOnlyBinary = errors.New("the server has the binary with this UUID, but not its dSYM: push the dSYM bundle, too")
+
+	errRemembered = fmt.Errorf("%w, or had none a few minutes ago: pass --ignoreNegativeCache to ask again", errNoDSYM)
+	errUncertain  = fmt.Errorf("%w, and an upstream that may have it is down or has not responded", errNoDSYM)
+)
+
+// A missPolicy says whether a lookup trusts earlier misses.
+type missPolicy int
+
+const (
+	trustMisses missPolicy = iota
+	askAgain               // the user has asked for this dSYM
+)
 
 // probeHeader keeps the system's libraries off the Missing page, and from waiting for third-party upstreams.
 func probeHeader() http.Header {
@@ -40,6 +54,7 @@ func probeHeader() http.Header {
 type dsymFinder struct {
 	cache   *dsymCache
 	clients func() ([]*api.Client, error) // not called for cached files
+	policy  missPolicy
 
 	downloaded bool
 }
@@ -68,8 +83,9 @@ func (f *dsymFinder) findAll(ctx context.Context, args []string) plistDict {
 }
 
 func (f *dsymFinder) find(ctx context.Context, uuid symid.GUID) plistDict {
+	begun := time.Now()
 	connect := sync.OnceValues(func() (*source, error) { return f.connect(ctx, uuid) })
-	if !f.cache.has(uuid) { // a miss must leave nothing in the cache
+	if !f.cache.has(uuid) { // a miss must not create an entry
 		if _, err := connect(); err != nil {
 			return errorDict(err)
 		}
@@ -80,11 +96,13 @@ func (f *dsymFinder) find(ctx context.Context, uuid symid.GUID) plistDict {
 	}
 	defer e.close()
 	e.markUsed()
-	if !e.isCurrent() {
+	if !e.isCurrent(f.policy) {
 		var from *source
 		if from, err = connect(); err == nil {
 			f.downloaded = true
-			err = e.fill(ctx, from)
+			if err = e.fill(ctx, from); isCertainMiss(err) {
+				f.cache.missesOf(from.clients).add(uuid, begun)
+			}
 		}
 	}
 	var result plistDict
@@ -93,8 +111,8 @@ func (f *dsymFinder) find(ctx context.Context, uuid symid.GUID) plistDict {
 			return result
 		}
 	}
-	if errors.Is(err, catalog.ErrNotFound) {
-		err = errors.New("the server has the binary with this UUID, but not its dSYM: push the dSYM bundle, too")
+	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, errRemembered) && e.hasImage() {
+		err = errOnlyBinary
 	}
 	result = errorDict(err)
 	e.describeImage(result)
@@ -107,6 +125,10 @@ func (f *dsymFinder) connect(ctx context.Context, uuid symid.GUID) (*source, err
 	if err != nil {
 		return nil, err
 	}
+	misses := f.cache.missesOf(clients)
+	if f.policy == trustMisses && misses.has(uuid) {
+		return nil, errRemembered
+	}
 	marker := f.unreachableMarker(clients)
 	if err := recentFailure(marker); err != nil {
 		return nil, err
@@ -114,11 +136,17 @@ func (f *dsymFinder) connect(ctx context.Context, uuid symid.GUID) (*source, err
 	begun := time.Now()
 	first, err := probeAll(ctx, clients, uuid)
 	if err == nil {
+		misses.forget(uuid)
 		from := newSource(slices.Concat(clients[first:], clients[:first]), 0, &progress{})
 		from.header = probeHeader()
 		return from, nil
 	}
-	if !errors.Is(err, errNoDSYM) && ctx.Err() == nil && time.Since(begun) >= slowFailure {
+	switch {
+	case errors.Is(err, errUncertain):
+		misses.forget(uuid)
+	case errors.Is(err, errNoDSYM):
+		misses.add(uuid, begun)
+	case ctx.Err() == nil && time.Since(begun) >= slowFailure:
 		recordFailure(marker, err)
 	}
 	return nil, err
@@ -153,11 +181,8 @@ func probeAll(ctx context.Context, clients []*api.Client, uuid symid.GUID) (serv
 	return 0, errors.Join(failures...)
 }
 
-// probe returns errNoDSYM if a server has neither the dSYM nor the executable with a UUID.
+// probe returns errNoDSYM if a server has neither the dSYM nor the executable with a UUID. A current node says so in one response.
 func probe(ctx context.Context, c *api.Client, uuid symid.GUID) error {
-	if err := c.Ping(ctx); err != nil { // the 404 of another kind of server would look like a miss
-		return err
-	}
 	head := func(k symid.Key, header http.Header) error {
 		resp, err := c.Symbol(ctx, http.MethodHead, route(k), header)
 		if err != nil {
@@ -166,19 +191,31 @@ func probe(ctx context.Context, c *api.Client, uuid symid.GUID) error {
 		return resp.Body.Close()
 	}
 	dsymErr := head(dsymKey(uuid), probeHeader())
-	if !errors.Is(dsymErr, catalog.ErrNotFound) {
+	miss, missed := errors.AsType[*api.MissError](dsymErr)
+	switch {
+	case !missed:
 		return dsymErr
+	case miss.NoBinary && !miss.Uncertain:
+		return errNoDSYM
+	}
+	if err := c.Ping(ctx); err != nil { // the 404 of another kind of server would look like a miss
+		return err
 	}
 	switch err := head(imageKey(uuid), probeHeader()); {
-	case errors.Is(err, catalog.ErrNotFound) && errors.Is(dsymErr, api.ErrUpstreamDown):
-		return fmt.Errorf("%w, and an upstream that may have it is down", errNoDSYM)
-	case errors.Is(err, catalog.ErrNotFound):
+	case isCertainMiss(err) && !miss.Uncertain:
 		return errNoDSYM
+	case errors.Is(err, catalog.ErrNotFound):
+		return errUncertain
 	case err != nil:
 		return err
 	}
 	_ = head(dsymKey(uuid), http.Header{upstream.HeaderOwnOnly: {"1"}}) // somebody pushed the binary, so this miss belongs on the Missing page
 	return nil
+}
+
+func isCertainMiss(err error) bool {
+	miss, ok := errors.AsType[*api.MissError](err)
+	return ok && !miss.Uncertain
 }
 
 // unreachableMarker returns the path of the file that records a slow failure of these servers for other processes.

@@ -3,14 +3,19 @@ package fetch
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/internal/render/tools"
 	"symkeep/internal/sys/durable"
@@ -20,10 +25,20 @@ import (
 const (
 	scriptName = "dsymForUUID" // the name that Apple's tools use for such a program
 	scriptHead = "#!/bin/sh\n# Written by `symkeep dsym-for-uuid --install`.\n"
+	// scriptTail ends the list of programPaths.
+	scriptTail = ` \
+	"$HOME/.local/bin/symkeep"
+do
+	[ -f "$program" ] && [ -x "$program" ] && exec "$program" dsym-for-uuid "$@"
+done
+command -v symkeep >/dev/null && exec symkeep dsym-for-uuid "$@"
+echo "symkeep was not found: install it, and run 'symkeep dsym-for-uuid --install' again" >&2
+exit 127
+`
 )
 
 // installScript writes a script that runs this command with the current settings, and prints its path.
-func (o *dsymOptions) installScript(flags *pflag.FlagSet, args []string) error {
+func (o *dsymOptions) installScript(ctx context.Context, flags *pflag.FlagSet, args []string) error {
 	dir, err := scriptDirOf(args)
 	if err != nil {
 		return err
@@ -32,14 +47,18 @@ func (o *dsymOptions) installScript(flags *pflag.FlagSet, args []string) error {
 	if tools.Sh.Word(path) != path {
 		return ops.Usage("lldb cannot run %q, because it doesn't quote spaces or special characters: pass another directory, such as /Users/Shared", path)
 	}
-	clients, err := o.servers.Clients() // rejects a missing server or an unreadable token now, rather than in Xcode
+	tokenFile := flags.Lookup("token-file").Value.String() // first, because reading the token clears it
+	clients, err := o.servers.Clients()                    // rejects a missing server or an unreadable token now, rather than in Xcode
 	if err != nil {
 		return err
 	}
 	for _, c := range clients {
 		c.Close()
 	}
-	script, err := o.script(flags)
+	if info, err := os.Stat(tokenFile); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		tokenFile = ""
+	}
+	script, err := o.script(flags, tokenFile)
 	if err != nil {
 		return err
 	}
@@ -49,8 +68,38 @@ func (o *dsymOptions) installScript(flags *pflag.FlagSet, args []string) error {
 	if flags.Changed("server") {
 		render.Wrap(o.env.Stderr, "note: ", "the script uses "+clients[0].Base()+", even if you log in to another server later")
 	}
+	if err := flags.Lookup("token-file").Value.Set(tokenFile); err != nil { // from here on, the credentials are those of the script
+		return err
+	}
+	if reason := o.whyNoToken(ctx, clients[0]); reason != "" {
+		render.Wrap(o.env.Stderr, "warning: ", "the script has no token, "+reason+": run `symkeep login`, or install it again with --token-file")
+	}
 	_, err = fmt.Fprintln(o.env.Stdout, path)
 	return err
+}
+
+// whyNoToken explains why the script probably needs a token that it will not have. It returns "" if all is well.
+func (o *dsymOptions) whyNoToken(ctx context.Context, inShell *api.Client) string {
+	const patience = 2 * time.Second
+	clients, err := o.servers.Clients()
+	if err != nil {
+		return ""
+	}
+	for _, c := range clients {
+		defer c.Close()
+	}
+	if clients[0].HasToken() {
+		return ""
+	}
+	if inShell.HasToken() {
+		return "because Xcode cannot read one from SYMKEEP_TOKEN or a pipe"
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if errors.Is(clients[0].Ping(ctx), api.ErrRefused) {
+		return "but the server requires one"
+	}
+	return ""
 }
 
 func scriptDirOf(args []string) (string, error) {
@@ -69,8 +118,8 @@ func scriptDirOf(args []string) (string, error) {
 
 // script returns the text of the script. It stores the settings as defaults for their variables, so that flags and variables still
 // override them.
-func (o *dsymOptions) script(flags *pflag.FlagSet) (string, error) {
-	program, err := os.Executable()
+func (o *dsymOptions) script(flags *pflag.FlagSet, tokenFile string) (string, error) {
+	programs, err := programPaths()
 	if err != nil {
 		return "", err
 	}
@@ -94,13 +143,44 @@ func (o *dsymOptions) script(flags *pflag.FlagSet) (string, error) {
 	if o.env.LoginFile != "" {
 		setPath("SYMKEEP_CONFIG_DIR", filepath.Dir(o.env.LoginFile))
 	}
-	setPath("SYMKEEP_TOKEN_FILE", flags.Lookup("token-file").Value.String())
+	setPath("SYMKEEP_TOKEN_FILE", tokenFile)
 	setPath("SYMKEEP_CA", flags.Lookup("ca").Value.String())
 	setPath("SYMKEEP_DSYM_CACHE", o.cacheDir)
 	if o.cacheBytes.Bytes != nil {
 		setDefault("SYMKEEP_DSYM_CACHE_BYTES", fmt.Sprint(*o.cacheBytes.Bytes))
 	}
-	return scriptHead + text.String() + "exec " + tools.Sh.Word(program) + " dsym-for-uuid \"$@\"\n", pathErr
+	text.WriteString("for program in")
+	for _, program := range programs {
+		text.WriteString(" \\\n\t" + tools.Sh.Word(program))
+	}
+	return scriptHead + text.String() + scriptTail, pathErr
+}
+
+// programPaths returns where the script looks for the CLI. An upgrade may move it, and Xcode doesn't have the shell's PATH.
+func programPaths() (paths []string, _ error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	// A package manager's link survives an upgrade, unlike the versioned directory that it points to.
+	if typed, err := exec.LookPath(os.Args[0]); err == nil {
+		if typed, err = filepath.Abs(typed); err == nil && isSameFile(typed, program) {
+			paths = append(paths, typed)
+		}
+	}
+	paths = append(paths, program)
+	for _, dir := range append(filepath.SplitList(os.Getenv("PATH")), "/opt/homebrew/bin", "/usr/local/bin") {
+		if path := filepath.Join(dir, "symkeep"); filepath.IsAbs(dir) && !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return slices.Compact(paths), nil
+}
+
+func isSameFile(a, b string) bool {
+	x, errA := os.Stat(a)
+	y, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(x, y)
 }
 
 // writeScript creates or replaces the script, but never replaces another program. Only its owner can read it, because a URL may

@@ -10,12 +10,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/defuse"
+	"symkeep/internal/upstream"
 )
 
 // A macProgram is the parser's Mach-O fixture with another UUID.
@@ -51,9 +54,13 @@ func (w *world) findDSYM(uuid symid.GUID, limit int64) plistDict {
 		}
 		defer c.Close()
 		c.UseDialer(w.net.DialContext)
+		if w.token != "" {
+			c.UseDebuggerToken(w.token)
+		}
 		clients = append(clients, c)
 	}
-	f := dsymFinder{cache: &dsymCache{root: w.dir, limit: limit}, clients: func() ([]*api.Client, error) { return clients, nil }}
+	f := dsymFinder{cache: &dsymCache{root: w.dir, limit: limit, lockError: w.lockError}, policy: w.policy}
+	f.clients = func() ([]*api.Client, error) { return clients, nil }
 	return f.findAll(w.t.Context(), []string{strings.ToLower(uuid.String())})[appleUUID(uuid)].(plistDict)
 }
 
@@ -190,6 +197,7 @@ func TestDSYMCacheLimit(t *testing.T) {
 func TestDSYMRecovers(t *testing.T) {
 	simulate(t, func(w *world) {
 		p, other := newMacProgram(w.t, 1), newMacProgram(w.t, 2)
+		w.policy = askAgain
 		w.wantDSYMError(p.uuid, "has no dSYM")
 		w.serveMac(macProgram{p.uuid, p.image, nil})
 		if d := w.wantDSYMError(p.uuid, "but not its dSYM"); d.text("DBGSymbolRichExecutable") == "" {
@@ -199,6 +207,7 @@ func TestDSYMRecovers(t *testing.T) {
 		w.wantDSYMError(p.uuid, "wrong file")
 		w.serveMac(p)
 		d := w.wantDSYM(p)
+		w.policy = trustMisses
 
 		os.Truncate(d.text("DBGDSYMPath"), 100)
 		w.wantDSYM(p)
@@ -235,14 +244,117 @@ func TestDSYMNameFromServer(t *testing.T) {
 	})
 }
 
-func TestSourceRoot(t *testing.T) {
-	for source, want := range map[string]string{
-		"/Users/ci/app/main.c": "/Users", "/ci/build/../main.c": "/ci", "/main.c": "/", "./src/main.c": ".", "main.c": ".", "./../../src/main.c": "../..",
+func TestSourceRoots(t *testing.T) {
+	for _, tt := range []struct{ stored, absent, want string }{
+		{"/Users/ci/a.c /Users/ci/b.c /ci/build/../c.c", "/Applications/stdio.h", "/Users /ci"},
+		{"./src/a.c b.c ./../../src/c.c", "/usr/stdio.h", ". ../.."},
+		{"/Users/ci/app/a.c /Users/ci/app/b.c", "/Users/me/lib/c.c", "/Users/ci"},
+		{"/ci/a.c /ci/sub/b.c /ci/sub/c.c", "/ci/secret.c", "/ci/sub /ci/a.c"},
+		{"/ci/src/a.c", "/ci/src2/b.c", "/ci/src/a.c"},
+		{"/ci/src/a.c /ci/src-2/b.c", "/ci/c.c", "/ci/src-2 /ci/src/a.c"},
+		{"/ci/x/a.h /ci/x/a.hpp", "/ci/x/b.c /ci/c.c", "/ci/x /ci/x/a.hpp"},
+		{"/ci/build/../src/a.c", "/ci/b.c", "/ci/build /ci/src"},
+		{"src/a.c", "Pods/b.c", "src"},
 	} {
-		if got := sourceRoot(source); got != want {
-			t.Errorf("sourceRoot(%q) = %q, want %q", source, got, want)
+		if got := strings.Join(sourceRoots(strings.Fields(tt.stored), strings.Fields(tt.absent)), " "); got != tt.want {
+			t.Errorf("sourceRoots(%s; without %s) = %s, want %s", tt.stored, tt.absent, got, tt.want)
 		}
 	}
+}
+
+// requests returns how many requests a function causes, apart from pings.
+func (w *world) requests(f func()) int {
+	count := func() int {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return len(slices.DeleteFunc(slices.Clone(w.asked), func(path string) bool { return path == "pingme.txt" }))
+	}
+	before := count()
+	f()
+	return count() - before
+}
+
+func TestDSYMMissIsRemembered(t *testing.T) {
+	simulate(t, func(w *world) {
+		p, later := newMacProgram(w.t, 1), newMacProgram(w.t, 2)
+		wantMiss := func(what string, requests int) {
+			w.t.Helper()
+			if got := w.requests(func() { w.wantDSYMError(p.uuid, "has no dSYM") }); got != requests {
+				w.t.Errorf("%s took %d requests, want %d", what, got, requests)
+			}
+		}
+		wantMiss("a miss on an older node", 2)
+		wantMiss("the same miss", 0)
+		w.setBefore(func(to http.ResponseWriter, _ *http.Request, _ int) bool {
+			to.Header().Set(api.HeaderNoBinary, "1")
+			return false
+		})
+		w.token = access.NewSecret(access.Debugger)
+		wantMiss("another token", 1)
+		w.servers = []string{w.listen("127.0.0.1:81", w)}
+		wantMiss("another server", 1)
+		w.wantDSYMError(later.uuid, "has no dSYM")
+
+		w.serveMac(p)
+		w.serveMac(later)
+		time.Sleep(missLifetime - time.Second)
+		wantMiss("a recent miss", 0)
+		w.policy = askAgain
+		w.wantDSYM(p)
+		w.policy = trustMisses
+		w.wantDSYM(p)
+		time.Sleep(time.Second)
+		w.wantDSYM(later)
+
+		w.wantDSYMError(symid.GUID{3}, "has no dSYM")
+		if files, _ := os.ReadDir(filepath.Join(w.dir, missesDir)); len(files) != 2 {
+			w.t.Errorf("%s contains %v, want only the last miss and %s", missesDir, files, sweptFile)
+		}
+	})
+}
+
+func TestDSYMFailureIsNotRemembered(t *testing.T) {
+	onlyFor := func(artifact, header string) func(http.ResponseWriter, *http.Request, int) bool {
+		return func(to http.ResponseWriter, r *http.Request, _ int) bool {
+			if strings.Contains(r.URL.Path, "-sym-") == (artifact == "dSYM") {
+				to.Header().Set(header, "main")
+			}
+			return false
+		}
+	}
+	for name, respond := range map[string]func(http.ResponseWriter, *http.Request, int) bool{
+		"upstream down":            onlyFor("dSYM", api.HeaderUpstreamDown),
+		"upstream down for binary": onlyFor("binary", api.HeaderUpstreamDown),
+		"upstream slow":            onlyFor("dSYM", upstream.HeaderReason),
+		"error": func(to http.ResponseWriter, _ *http.Request, _ int) bool {
+			to.WriteHeader(http.StatusServiceUnavailable)
+			return true
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				p := newMacProgram(w.t, 1)
+				w.setBefore(respond)
+				w.wantDSYMError(p.uuid, "")
+				w.setBefore(nil)
+				w.serveMac(p)
+				w.wantDSYM(p)
+			})
+		})
+	}
+}
+
+func TestDSYMWithoutLocks(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.lockError = syscall.ENOLCK
+		first, second := newMacProgram(w.t, 1), newMacProgram(w.t, 2)
+		w.serveMac(first)
+		w.serveMac(second)
+		inUse := w.wantDSYM(first).text("DBGDSYMPath")
+		if w.findDSYM(second.uuid, 0); fileBytes(inUse) == 0 {
+			w.t.Error("an entry that another process may be using was evicted")
+		}
+	})
 }
 
 // FuzzPlist expects valid XML that the output guard leaves alone, and that gives back any text that XML can represent.

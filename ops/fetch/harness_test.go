@@ -30,6 +30,11 @@ type world struct {
 	net     *memnet.Network
 	servers []string
 
+	// For findDSYM:
+	policy    missPolicy
+	token     string
+	lockError error
+
 	mu     sync.Mutex
 	files  map[string][]byte // by lookup path
 	asked  []string

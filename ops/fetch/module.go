@@ -41,8 +41,8 @@ type module struct {
 	sources   []string // paths inside the folder
 	units     []string // the same for its compiled source files, even if they are missing
 
-	traversedDirs map[string]bool   // see addTraversedDirs
-	sourceRoots   map[string]string // sourceRoot of each normalized source path; only recorded if the map exists
+	traversedDirs map[string]bool // see addTraversedDirs
+	sourcePaths   sourceList      // only recorded if the map exists
 
 	image, debug, breakpad []symid.Key // of each list, the first key that has a file is enough
 }

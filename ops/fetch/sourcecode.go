@@ -180,10 +180,10 @@ func (f *fetcher) scanSourcePaths(m *module) (map[string]bool, error) {
 	err = validate.SourceFiles(io.NewSectionReader(r, 0, m.debugFile.size), common, m.debugFile.Format, func(s functions.SourceFile) error {
 		m.addTraversedDirs(s.Path)
 		source := symid.CleanSource(s.Path)
-		if m.sourceRoots != nil {
-			m.sourceRoots[source] = sourceRoot(s.Path)
-		}
 		isCompilationUnit := s.Path == s.Unit
+		if m.sourcePaths != nil && len(m.sourcePaths) < 2*maxSources {
+			m.sourcePaths[s.Path] = m.sourcePaths[s.Path] || isCompilationUnit
+		}
 		named[source] = named[source] || isCompilationUnit
 		if len(named) > maxSources {
 			return fmt.Errorf("%s: references more than %d source files: fetch it without --sources", m.Name, maxSources)

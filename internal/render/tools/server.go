@@ -98,7 +98,7 @@ func (s Server) gdb() Guide {
 func (s Server) xcode() Guide {
 	const write = "defaults write com.apple.DebugSymbols "
 	return Guide{ID: "xcode", Program: "Xcode and lldb on macOS", Where: "Install symkeep, run these commands in Terminal, and restart Xcode. It then downloads dSYMs and source files by UUID.",
-		Settings: []string{write + `DBGShellCommands "$(symkeep dsym-for-uuid --install --server ` + shellWord(s.storeURL()) + `)"` + "\n" + write + "DBGSpotlightPaths -array"},
+		Settings: []string{"script=$(symkeep dsym-for-uuid --install --server " + shellWord(s.storeURL()) + ") && " + write + `DBGShellCommands "$script"` + "\n" + write + "DBGSpotlightPaths -array"},
 		Note:     "The second command keeps Spotlight's search for local dSYMs enabled. If you have run symkeep login, you can omit --server. Xcode itself has not been tested."}
 }
 

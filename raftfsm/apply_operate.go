@@ -73,6 +73,12 @@ func Requires(c Command) int {
 		return c.level()
 	case RecordGaps:
 		return FeatureReaders
+	case MarkShare:
+		return FeatureRecords
+	case PutMember:
+		if c.Member.Share {
+			return FeatureRecords
+		}
 	case PutRounds:
 		return FeatureOwners
 	case AddKeys:

@@ -165,6 +165,8 @@ func TestCommandGolden(t *testing.T) {
 	commandGolden(t, sampleCompactKeys, "-level16")
 	seen[raftfsm.KindOf(sampleRestoreKeys)] = true
 	commandGolden(t, sampleRestoreKeys, "-level14")
+	seen[raftfsm.KindOf(sampleMarkShare)] = true
+	commandGolden(t, sampleMarkShare, "-level19")
 	for _, k := range raftfsm.AllKinds() {
 		if !seen[k] {
 			t.Errorf("kind %d has no golden file", k)

@@ -35,6 +35,8 @@ type Member struct {
 	Weight       int         `json:"weight,omitempty"`        // its share of the copies, 1 to MaxWeight; 0 means DefaultWeight
 	Maintenance  ClusterTime `json:"maintenance,omitempty"`   // until then its absence is planned: its copies are not made anew elsewhere
 	LayoutSynced uint64      `json:"layout_synced,omitempty"` // newest layout version of which it holds all it should
+
+	Share bool `json:"share,omitempty"` // it has a file share; since feature level 19
 }
 
 // Weights of members in a layout.

@@ -30,7 +30,7 @@ type ProductUse struct {
 	Product  string            `json:"product,omitempty"`
 	Packages int               `json:"packages"`         // packages whose files are stored
 	Bytes    int64             `json:"bytes"`            // size of their files as pushed: not packed, and equal files count in each package
-	Latest   catalog.PackageID `json:"latest,omitempty"` // newest package
+	Latest   catalog.PackageID `json:"latest,omitempty"` // newest package that is not purged
 	Version  string            `json:"version,omitempty"`
 	At       time.Time         `json:"at,omitzero"` // when the newest package was opened
 }

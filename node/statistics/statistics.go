@@ -175,7 +175,8 @@ func (c *Counter) count(ctx context.Context) (*count, error) {
 			n.addProduct(use)
 			use = api.ProductUse{Product: u.Product}
 		}
-		if built := u.Built(); use.Latest == "" || !built.Before(newest) {
+		built := u.Built()
+		if isNewest := use.Latest == "" || !built.Before(newest); isNewest && u.State != catalog.StatePurged {
 			use.Latest, use.Version, use.At, newest = u.ID, u.Version, u.OpenedAt, built
 		}
 		if u.IsStored() {

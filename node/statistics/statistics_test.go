@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/cluster/clustertest"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/sample"
 )
@@ -131,5 +132,24 @@ func openPackage(t *testing.T, fsm *raftfsm.FSM) {
 	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: "app", Version: "1", LeaseMillis: 60_000, At: time.Now()}
 	if err := sample.Apply(fsm, open); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestPurgedPackageIsNotTheLatest(t *testing.T) {
+	c := clustertest.NewAt(t, raftfsm.MaxFeature)
+	older, newer := c.CommitGood("a.pdb"), c.CommitGood("b.pdb")
+	for _, step := range []struct{ purge, want catalog.PackageID }{{newer, older}, {older, ""}} {
+		c.Apply(raftfsm.PurgePackage{Package: step.purge})
+		n, err := (&Counter{fsm: c.FSM}).count(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var latest catalog.PackageID
+		if len(n.products) > 0 {
+			latest = n.products[0].Latest
+		}
+		if latest != step.want {
+			t.Errorf("after the purge of %s, the latest package is %q, want %q", step.purge, latest, step.want)
+		}
 	}
 }

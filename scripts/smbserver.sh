@@ -38,9 +38,8 @@ for c in smbd smbclient; do
 	command -v $c >/dev/null || { echo "smbserver.sh: no $c here, run scripts/need.sh smb" >&2; exit 1; }
 done
 
-mkdir -p "$dir/private" "$dir/ncalrpc"
+mkdir -p "$dir/ncalrpc"
 chmod 755 "$dir" "$dir/ncalrpc"
-chmod 700 "$dir/private"
 sed -e "s|@SHARE_DIR@|$share|g" -e "s|@USER@|$(id -un)|g" -e "s|@STATE_DIR@|$dir|g" \
 	-e "s|@INTERFACES@|127.0.0.1|g" -e "s|@PORT@|$port|g" "$here/deploy/samba/smb.conf" >"$dir/smb.conf"
 smbd -D -s "$dir/smb.conf" -l "$dir" </dev/null >"$dir/start" 2>&1 ||

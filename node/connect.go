@@ -95,6 +95,7 @@ func (n *Node) connectReports() {
 		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
 		Bootstrap: n.bootstrap.Waiting, Founding: n.foundingError, LocalPorts: n.localPorts(), LargeReleases: n.releases.LargeReleases,
 	}
+	cfg.Shares = func() []api.ShareStatus { return n.shares.Status() }
 	if n.certificate != nil {
 		cfg.CertificateExpires = n.certificate.Expires
 	}

@@ -217,7 +217,7 @@ func New(cfg Config) (n *Node, err error) {
 		Peers: n.peers, PeerAddr: c.PeerAddr, ConfirmApplied: c.ConfirmApplied, ReportBadReplica: n.peers.ReportBadReplica,
 		Alive:  n.members.Alive,
 		Down:   n.deadForLong,
-		Synced: n.markSynced, LayoutSynced: n.markLayoutSynced, Damaged: n.alarms.Damaged, Bucket: bucket, Relay: n.peers,
+		Synced: n.markSynced, LayoutSynced: n.markLayoutSynced, Damaged: n.replicaDamaged, Bucket: bucket, Relay: n.peers,
 	})
 	if err != nil {
 		return n, err
@@ -243,6 +243,7 @@ func New(cfg Config) (n *Node, err error) {
 	n.shares, err = shares.New(shares.Config{
 		Dir: cfg.ShareDir, UnpackedDir: cfg.UnpackedShareDir, UnpackedBytes: cfg.UnpackedShareBytes,
 		DataDir: cfg.DataDir, ClusterID: n.ClusterID, Marks: cfg.Disk.Marks, Alarm: n.alarms.Set,
+		Self: n.id.Node, ClusterStatus: n.reporter.ClusterStatus,
 		Catalog: n.fsm, Cluster: c, Blobs: n.blobs, Replicator: n.repl, Logger: n.log,
 	})
 	return n, err

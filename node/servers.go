@@ -32,6 +32,7 @@ func (n *Node) newServers() (s servers, err error) {
 	n.RegisterMetrics(n.metrics)
 	n.metrics.MustRegister(n.upstreams)
 	n.symbols.RegisterMetrics(n.metrics)
+	n.shares.RegisterMetrics(n.metrics)
 	cfg := n.serverConfig()
 	cfg.Hosts.Names = n.hostNames()
 	if n.certificate != nil {
@@ -128,6 +129,7 @@ func (n *Node) apiGroups(s *symhttp.Server, served *debugger.Handler) []symhttp.
 		apiv1.Symbolicate(scopedStacks{n}, n.fileReader, n.explainer, served),
 		apiv1.Missing(n.missingSymbols),
 		apiv1.Statistics(n.packageCounter),
+		apiv1.Shares(n.shares.Transaction),
 		apiv1.Status(n.reporter),
 		apiv1.GoProfiles(),
 		apiv1.Members(n.memberChanges),

@@ -149,6 +149,12 @@ func settingsDiffer(mine, ours catalog.Settings, given []string) (flags []string
 	return flags
 }
 
+// replicaDamaged is called after replication has moved a corrupt replica to the quarantine.
+func (n *Node) replicaDamaged(d catalog.Digest, reason string) {
+	n.alarms.Damaged(d, reason)
+	n.shares.Damaged(d)
+}
+
 // runShares updates the trees for file shares once this node is in a cluster.
 func (n *Node) runShares(ctx context.Context) error {
 	if _, err := n.awaitConsensus(ctx); err != nil {

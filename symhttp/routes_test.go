@@ -49,6 +49,7 @@ GET  /api/v1/findings                     reader    refusal
 GET  /api/v1/whoami                       reader    refusal
 GET  /api/v1/missing                      reader    refusal
 GET  /api/v1/statistics                   reader    refusal
+GET  /api/v1/shares/transactions/*        reader    refusal
 GET  /api/v1/usage                        reader    refusal
 GET  /api/v1/modules                      reader    refusal
 GET  /api/v1/modules/*                    reader    refusal

@@ -139,6 +139,7 @@ func (c *Cluster) operatorRoutes(asked string) map[string]func(http.ResponseWrit
 		"GET /api/v1/cluster/check":            func(*http.Request) (any, error) { return o.check(), nil },
 		"GET /api/v1/cluster/feature":          func(*http.Request) (any, error) { return o.levels(), nil },
 		"GET /api/v1/cluster/repl":             func(*http.Request) (any, error) { defer o.verify(); return o.replication(), nil },
+		"GET /api/v1/shares/transactions/{no}": func(*http.Request) (any, error) { return api.ShareTransaction{}, nil },
 		"GET /api/v1/findings":                 func(*http.Request) (any, error) { return api.FindingsResponse{Findings: validate.Checks()}, nil },
 		"GET /api/v1/cluster/policy":           func(*http.Request) (any, error) { return api.NewClusterPolicy(o.policy), nil },
 		"POST /api/v1/cluster/policy":          with(o.setPolicy),

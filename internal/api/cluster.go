@@ -84,8 +84,9 @@ type NodeStatus struct {
 	Maintenance int64          `json:"maintenance_ms,omitempty"` // its absence is planned for so long
 	Drain       *DrainProgress `json:"drain,omitempty"`          // while it is draining
 	Disk        DiskStatus     `json:"disk"`
-	Clock       int64          `json:"clock_skew_ms"`   // its wall clock less that of the node that answers
-	Links       string         `json:"links,omitempty"` // how it connects to other nodes: plain, or TLS with the name of the key
+	Clock       int64          `json:"clock_skew_ms"`    // its wall clock less that of the node that answers
+	Links       string         `json:"links,omitempty"`  // how it connects to other nodes: plain, or TLS with the name of the key
+	Shares      []ShareStatus  `json:"shares,omitempty"` // its file shares, if it responds
 }
 
 // Running reports whether the member is alive, even if it is draining.

@@ -33,7 +33,7 @@ const (
 	AlarmNodeDead     AlarmCode = "node-dead"        // the node does not run, and is not in maintenance; ends when it is back
 	AlarmBackupOld    AlarmCode = "backup-old"       // the bucket has no recent backup; the leader raises it
 	AlarmBucket       AlarmCode = "bucket-failing"   // the node cannot use the bucket
-	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node lacks files that the cluster serves
+	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node is unusable, stalled, or differs from HTTP
 	AlarmMemory       AlarmCode = "memory-limit"     // a child process has exceeded its memory; ends when the node starts again
 
 	AlarmNotBackingUp      AlarmCode = "not-backing-up"     // backups have stopped, and some pushes are in no backup; the leader raises it

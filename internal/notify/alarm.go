@@ -77,9 +77,8 @@ var advice = map[catalog.AlarmCode][]string{
 		"or add the secret to its --notify-secrets file. The alarm clears automatically.",
 	},
 	catalog.AlarmShare: {
-		"These files are not available to debuggers that use this node's file share. After you",
-		"fix the cause, the node retries within an hour or when it restarts, and the alarm",
-		"clears automatically.",
+		"Debuggers that use this node's file share may not get the same files as over HTTP. After",
+		"you fix the cause, the share catches up, and the alarm clears automatically.",
 	},
 	catalog.AlarmMemory: {
 		"A module could not be symbolicated, or a package could not be validated. Raise the",

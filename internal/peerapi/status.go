@@ -48,6 +48,8 @@ type Status struct {
 
 	FolderBackup api.FolderBackup `json:"folder_backup,omitzero"` // through this node
 
+	Shares []api.ShareStatus `json:"shares,omitempty"`
+
 	// Checking has the number of checked files for each package that the node validates.
 	Checking map[catalog.PackageID]int `json:"checking,omitempty"`
 }

@@ -59,6 +59,7 @@ type Config struct {
 	CertificateExpires func() time.Time                       // returns when the certificate expires; nil if none was configured
 	Upstreams          func(context.Context) []upstream.State // returns the state of each upstream in the cluster
 	Bucket             func() api.BucketStatus                // may be nil
+	Shares             func() []api.ShareStatus               // may be nil
 	CannotNotify       func() string                          // returns what this node lacks to send notifications; may be nil
 
 	Unconfirmed func() error                // returns why the catalog of this node may lack rows, or nil

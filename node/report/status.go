@@ -33,6 +33,9 @@ func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
 	if st.Hashes, err = r.rollingHashes(); err != nil {
 		return st, err
 	}
+	if r.cfg.Shares != nil {
+		st.Shares = r.cfg.Shares()
+	}
 	st.FSMHash, st.Contents = st.Hashes[0].Hash, r.cfg.RowDigests()
 	if err := r.cfg.Unfit(); err != nil {
 		st.Unfit = err.Error()
@@ -247,6 +250,7 @@ func (r *Reporter) nodeStatus(ctx context.Context, v memberView, role string, co
 	if len(said.Keys.Keys) > 0 {
 		s.Links = said.Keys.String()
 	}
+	s.Shares = said.Shares
 	s.Comparing = said.Repl != nil && said.Repl.Comparing
 	s.Missing, s.MissBytes, s.Holds, s.HoldsBytes = said.Missing, said.MissBytes, said.Holds, said.HoldsBytes
 	s.Queue, s.Quarantined, s.Orphans, s.Disk = said.Queue, said.Quarantined, said.Orphans, said.Disk

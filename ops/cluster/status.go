@@ -111,6 +111,7 @@ func writeStatus(w io.Writer, v view) error {
 	b := render.Like(w, &lines, 0)
 	for _, n := range v.Nodes {
 		writeUnderWay(b, n)
+		writeShares(b, n)
 	}
 	writeAlarms(b, v)
 	fmt.Fprintln(b)

@@ -2,13 +2,12 @@ package share
 
 import (
 	"bufio"
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -56,175 +55,138 @@ func quoted(s string) string {
 	return `"` + strings.NewReplacer(`"`, "'", "\r", " ", "\n", " ", "\t", " ").Replace(s) + `"`
 }
 
-// transactions numbers all packages and writes their records. It reports whether it read the whole catalog.
-func (p *pass) transactions(ctx context.Context) bool {
-	if err := p.s.tree.mkdir(adminName); err != nil {
-		p.fail(err)
-		return false
-	}
-	ids, err := p.s.number(ctx)
-	if err != nil {
-		p.fail(fmt.Errorf("list packages: %w", err))
-		return false
-	}
-	for name, lines := range map[string]func(transaction) string{serverName: transaction.serverLines, historyName: transaction.historyLines} {
-		p.wrote(p.s.tree.rewrite(name, func(w *bufio.Writer) error {
-			for i, id := range ids {
-				pkg, err := p.s.deps.Catalog.Package(ctx, id)
-				if err != nil {
+// lists are the files that list the transactions.
+var lists = []struct {
+	name  string
+	lines func(transaction) string
+}{{serverName, transaction.serverLines}, {historyName, transaction.historyLines}}
+
+// writeLists writes the lists of all transactions.
+func (s *session) writeLists(ctx context.Context, all []numbered) {
+	for _, list := range lists {
+		s.fail(s.tree.rewrite(list.name, func(w *bufio.Writer) error {
+			for i, p := range all {
+				pkg, err := s.deps.Catalog.Package(p.id)
+				if err = errors.Join(err, ctx.Err()); err != nil {
 					return err
 				}
-				if _, err := w.WriteString(lines(transaction{i + 1, pkg})); err != nil {
-					return err
-				}
-			}
-			return ctx.Err()
-		}))
-	}
-	p.writeLast()
-	for i, id := range ids {
-		if ctx.Err() != nil {
-			return false
-		}
-		pkg, err := p.s.deps.Catalog.Package(ctx, id)
-		if err != nil {
-			p.fail(err)
-			return false
-		}
-		p.record(ctx, transaction{i + 1, pkg})
-		if i%page == page-1 {
-			p.drain(ctx)
-		}
-	}
-	return true
-}
-
-// number gives all packages their ids and returns them in that order.
-func (s *Share) number(ctx context.Context) ([]catalog.PackageID, error) {
-	type good struct {
-		verdict uint64
-		id      catalog.PackageID
-	}
-	var found []good
-	applied := s.deps.Catalog.Applied() // Changed names the packages that become good meanwhile
-	for before, more := catalog.PackageID(""), true; more; more = before != "" {
-		packages, next, err := s.deps.Catalog.Packages(ctx, before, page)
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return nil, err
-		}
-		for _, p := range packages {
-			if wasGood(p) && p.VerdictIndex <= applied {
-				found = append(found, good{p.VerdictIndex, p.ID})
-			}
-		}
-		before = next
-	}
-	slices.SortFunc(found, func(a, b good) int { return cmp.Compare(a.verdict, b.verdict) })
-	s.numbers = make(numbers, len(found))
-	ids := make([]catalog.PackageID, len(found))
-	for i, f := range found {
-		s.numbers[i], ids[i] = f.verdict, f.id
-	}
-	return ids, nil
-}
-
-func (p *pass) writeLast() {
-	p.wrote(p.s.tree.rewrite(lastName, func(w *bufio.Writer) error {
-		_, err := w.WriteString(idText(len(p.s.numbers)))
-		return err
-	}))
-}
-
-// record writes the file that lists the keys of a transaction. It is called .deleted while the package can be undeleted.
-// Later the catalog does not have its files any more, so there is none.
-func (p *pass) record(ctx context.Context, t transaction) {
-	name := path.Join(adminName, idText(t.no))
-	other := name + deletedSuffix
-	switch t.pkg.State {
-	case catalog.StateGood:
-	case catalog.StateTrashed:
-		name, other = other, name
-	default:
-		p.unrecord(name)
-		p.unrecord(other)
-		return
-	}
-	p.wrote(p.s.tree.rewrite(name, func(w *bufio.Writer) error {
-		return p.s.eachFile(ctx, t.pkg.ID, func(f catalog.File) error {
-			for _, k := range f.Keys {
-				if _, why := p.s.tree.form.placeOf(k); why != skipNone {
-					continue
-				}
-				if _, err := fmt.Fprintf(w, "\"%s\\%s\",%s\r\n", k.Name, k.StoreID(), quoted(windowsPath(f.Path))); err != nil {
+				if _, err := w.WriteString(list.lines(transaction{i + 1, pkg})); err != nil {
 					return err
 				}
 			}
 			return nil
-		})
+		}))
+	}
+	s.writeLast()
+}
+
+func (s *session) writeLast() {
+	s.fail(s.tree.rewrite(lastName, func(w *bufio.Writer) error {
+		_, err := w.WriteString(idText(s.numbers.last()))
+		return err
 	}))
-	p.unrecord(other)
+}
+
+// recordNames returns the names of a transaction's record while its package is good, and while it is in the trash.
+func recordNames(no int) [2]string {
+	name := path.Join(adminName, idText(no))
+	return [2]string{name, name + deletedSuffix}
+}
+
+var errPurged = errors.New("the package has been purged")
+
+// record writes the file that lists the keys of a transaction. It leaves the record of a purged package to erase, which needs it.
+func (s *session) record(ctx context.Context, t transaction) {
+	names := recordNames(t.no)
+	name, other := names[0], names[1]
+	if t.pkg.State != catalog.StateGood {
+		name, other = other, name
+	}
+	err := s.tree.rewrite(name, func(w *bufio.Writer) error { return s.writeKeys(ctx, w, t.pkg.ID) })
+	if err == nil {
+		err = s.tree.removeRecord(other)
+	}
+	if !errors.Is(err, errPurged) {
+		s.fail(err)
+	}
+}
+
+// writeKeys writes the lines of a record. It returns errPurged if they may be incomplete.
+func (s *session) writeKeys(ctx context.Context, w *bufio.Writer, id catalog.PackageID) error {
+	for after, more := -1, true; more; {
+		files, err := s.deps.Catalog.Files(id, after, page)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return fmt.Errorf("package %s: %w", id, err)
+		}
+		for _, f := range files {
+			after = f.No
+			for _, k := range f.Keys {
+				if r, ok := requestOf(k); ok && isWindowsSymbol(f) && nameProblem(r.name) == "" {
+					_, _ = fmt.Fprintf(w, "\"%s\\%s\",%s\r\n", r.name, r.id, quoted(windowsPath(f.Path))) // Flush returns the error
+				}
+			}
+		}
+		more = len(files) == page
+	}
+	pkg, err := s.deps.Catalog.Package(id)
+	if err == nil && pkg.State == catalog.StatePurged {
+		return errPurged
+	}
+	return err
 }
 
 func windowsPath(slashed string) string { return strings.ReplaceAll(slashed, "/", `\`) }
 
-func (p *pass) unrecord(name string) {
-	switch err := p.s.tree.root.Remove(name); {
-	case err == nil:
-		p.records++
-	case !errors.Is(err, fs.ErrNotExist):
-		p.fail(err)
+func (t *tree) removeRecord(name string) error {
+	err := t.root.Remove(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
+	t.changed = true
+	return err
 }
 
-// wrote counts a file that was replaced.
-func (p *pass) wrote(changed bool, err error) {
+// eachRecorded calls visit for the requests in a record.
+func (t *tree) eachRecorded(ctx context.Context, record string, visit func(request)) error {
+	f, _, err := t.open(record)
 	if err != nil {
-		p.fail(err)
+		return err
 	}
-	if changed {
-		p.records++
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	for lines.Scan() && ctx.Err() == nil {
+		if r, ok := parseRecordLine(lines.Text()); ok {
+			visit(r)
+		}
 	}
+	return errors.Join(lines.Err(), ctx.Err())
 }
 
-// recordedKeys calls key for all keys that the records of a transaction name. The catalog soon forgets those of a purged
-// package.
-func (p *pass) recordedKeys(ctx context.Context, no int) {
-	for _, end := range []string{"", deletedSuffix} {
-		f, _, err := p.s.tree.open(path.Join(adminName, idText(no)+end))
-		if err != nil {
-			continue
-		}
-		for lines := bufio.NewScanner(f); lines.Scan() && ctx.Err() == nil; {
-			entry, _, _ := strings.Cut(strings.TrimPrefix(lines.Text(), `"`), `"`)
-			name, id, _ := strings.Cut(entry, `\`)
-			if k, _, ok := unpacked.keyOf(name, id); ok { // the names of folders in that form are in their own case, too
-				p.key(ctx, k)
-			}
-		}
-		_ = f.Close()
-	}
+func parseRecordLine(line string) (request, bool) {
+	entry, _, _ := strings.Cut(strings.TrimPrefix(line, `"`), `"`)
+	name, id, _ := strings.Cut(entry, `\`)
+	return request{name, id}, nameProblem(name) == "" && isID(id)
 }
 
 // amend updates the lists of transactions after changes, which are in the order of their ids. The ids above known are new:
 // their lines are appended. Otherwise the lists are copied, which is fast, since the catalog is not read.
-func (p *pass) amend(changes []transaction, known int) {
+func (s *session) amend(changes []transaction, known int) {
 	if len(changes) == 0 {
 		return
 	}
-	for name, lines := range map[string]func(transaction) string{serverName: transaction.serverLines, historyName: transaction.historyLines} {
-		if changes[0].no > known {
-			var added strings.Builder
-			for _, t := range changes {
-				added.WriteString(lines(t))
-			}
-			err := p.s.tree.appendTo(name, []byte(added.String()))
-			p.wrote(err == nil, err)
+	for _, list := range lists {
+		if changes[0].no <= known {
+			s.fail(s.tree.rewrite(list.name, func(w *bufio.Writer) error { return s.tree.merge(w, list.name, changes, list.lines) }))
 			continue
 		}
-		p.wrote(p.s.tree.rewrite(name, func(w *bufio.Writer) error { return p.s.tree.merge(w, name, changes, lines) }))
+		var added strings.Builder
+		for _, t := range changes {
+			added.WriteString(list.lines(t))
+		}
+		s.fail(s.tree.appendTo(list.name, []byte(added.String())))
 	}
-	if len(p.s.numbers) > known {
-		p.writeLast()
+	if s.numbers.last() > known {
+		s.writeLast()
 	}
 }
 
@@ -259,59 +221,47 @@ func (t *tree) merge(w *bufio.Writer, name string, changes []transaction, lines 
 }
 
 // sweepAdmin removes the records of transactions that the catalog does not have.
-func (p *pass) sweepAdmin(ctx context.Context) {
-	err := p.s.tree.each(adminName, func(e fs.DirEntry) error {
+func (s *session) sweepAdmin() {
+	s.fail(s.tree.each(adminName, func(e fs.DirEntry) error {
 		name := path.Join(adminName, e.Name())
 		id := strings.TrimSuffix(e.Name(), deletedSuffix)
 		switch no, ok := parseID(id); {
 		case name == serverName || name == historyName || name == lastName:
 		case !ok || len(id) != 10 || !e.Type().IsRegular():
-			p.foreign++
-		case no > len(p.s.numbers):
-			p.unrecord(name)
+			s.passes.foreign++
+		case no > s.numbers.last():
+			return s.tree.removeRecord(name)
 		}
-		return ctx.Err()
-	})
-	if err != nil && ctx.Err() == nil {
-		p.fail(err)
-	}
+		return nil
+	}))
 }
 
-// refs writes refs.ptr, which names the transactions that have a file for a key. The catalog names some of many packages
+// writeRefs writes refs.ptr, which names the transactions that have a file for a key. The catalog names some of many packages
 // with the same file, so the file stays small, and does not change with every push.
-func (p *pass) refs(ctx context.Context, pl place, candidates []catalog.Candidate) {
-	type ref struct {
-		no   int
-		line string
-	}
-	var refs []ref
+func (s *session) writeRefs(h held) error {
 	compressed := "Y"
-	if pl.unpacked() {
+	if h.isPlain() {
 		compressed = "N"
 	}
-	for _, c := range candidates {
-		no := p.s.numbers.of(c.VerdictIndex)
-		if no == 0 || slices.ContainsFunc(refs, func(r ref) bool { return r.no == no }) {
-			continue // a new package, whose change is still to come, or another file of the same package
+	byNumber := map[int]string{}
+	for _, src := range h.answer.sources {
+		no := s.numbers.of(src.VerdictIndex)
+		if no > 0 && byNumber[no] == "" { // 0 is a new package, whose change is still to come
+			byNumber[no] = fmt.Sprintf("%s,file,%s,%s,,%s,,", idText(no), quoted(windowsPath(src.file.Path)), classOf(src.file), compressed)
 		}
-		files, err := p.s.deps.Catalog.Files(ctx, c.Package, c.File, 1)
-		if err != nil || len(files) == 0 || files[0].No != c.File {
-			continue // it was purged meanwhile
-		}
-		refs = append(refs, ref{no, fmt.Sprintf("%s,file,%s,%s,,%s,,", idText(no), quoted(windowsPath(files[0].Path)), classOf(files[0]), compressed)})
 	}
-	slices.SortFunc(refs, func(a, b ref) int { return a.no - b.no })
-	var text bytes.Buffer
-	for i, r := range refs {
-		if i > 0 {
-			text.WriteString("\r\n")
-		}
-		text.WriteString(r.line)
+	var lines []string
+	for _, no := range slices.Sorted(maps.Keys(byNumber)) {
+		lines = append(lines, byNumber[no])
 	}
-	p.wrote(p.s.tree.replace(pl.refs(), func(w io.Writer) error {
-		_, err := w.Write(text.Bytes())
+	err := s.tree.replace(h.refs(), func(w io.Writer) error {
+		_, err := io.WriteString(w, strings.Join(lines, "\r\n"))
 		return err
-	}))
+	})
+	if err != nil {
+		return fmt.Errorf("%w %s: %w", errOutdated, refsName, withoutPath(err))
+	}
+	return nil
 }
 
 // classOf returns what SymStore calls the information in a file.

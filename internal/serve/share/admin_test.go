@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/share"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // records returns the files of 000Admin and all refs.ptr, by path.
@@ -52,15 +52,6 @@ func (n *node) wantRecords(want map[string]string) {
 	}
 }
 
-// change waits until s has handled a change of a package.
-func (n *node) change(s *share.Share, id catalog.PackageID, state catalog.State) {
-	n.t.Helper()
-	n.become(id, state)
-	before := s.Stats().Records
-	s.Changed(id)
-	n.await(s, func(st share.Stats) bool { return st.Records > before })
-}
-
 // TestRecords compares the records with the bytes that symstore.exe writes.
 func TestRecords(t *testing.T) {
 	n := newNode(t)
@@ -84,12 +75,10 @@ func TestRecords(t *testing.T) {
 		pdbRefs:                `0000000001,file,"bin\App.pdb",pub,,Y,,` + "\r\n" + `0000000002,file,"bin\App.pdb",pri,,Y,,`,
 		exeRefs:                `0000000001,file,"bin\app.exe",bin,,Y,,`,
 	}
-	s := n.open()
-	stop := n.start(s)
-	n.await(s, onePass)
+	s := n.start().settle()
 	n.wantRecords(want)
 
-	n.change(s, "P2", catalog.StateTrashed)
+	s.change("P2", catalog.StateTrashed).settle()
 	deleted := maps.Clone(want)
 	deleted["000Admin/server.txt"] = second
 	deleted["000Admin/history.txt"] = first + "1000000001,del,0000000001\r\n" + second
@@ -99,38 +88,38 @@ func TestRecords(t *testing.T) {
 	delete(deleted, exeRefs)
 	n.wantRecords(deleted)
 
-	n.change(s, "P2", catalog.StateGood)
+	s.change("P2", catalog.StateGood).settle()
 	n.wantRecords(want)
 
 	// The catalog forgets the files of a purged package, so only the records say which keys it had.
-	n.change(s, "P2", catalog.StatePurged)
+	s.change("P2", catalog.StatePurged).settle()
 	delete(deleted, "000Admin/0000000001.deleted")
 	n.wantRecords(deleted)
 	n.wantTree(at(app))
-	stop()
-	s.Close()
-	if st := n.sync(); st.Records != 0 {
-		t.Errorf("a pass over a tree that is right wrote %d records", st.Records)
+	s.stop()
+	if n.sync() {
+		t.Error("a pass changed a tree that is right")
+	}
+	for no, want := range []catalog.PackageID{"", "P2", "P1", ""} {
+		if got, err := share.PackageOf(t.Context(), n, no); got != want || err != nil {
+			t.Errorf("PackageOf(%d) = %q, %v, want %q", no, got, err, want)
+		}
 	}
 }
 
 // TestRecordsDependOnTheCatalogAlone changes packages at random. A tree that followed all changes has the same records as
 // a tree that another node begins, whatever happened to it meanwhile.
 func TestRecordsDependOnTheCatalogAlone(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range uint64(fulltest.Rounds(2, 20)) {
 		n, random := newNode(t), rand.New(rand.NewPCG(seed, 1))
 		d := n.pack("content", "x.pdb")
-		s := n.open()
-		stop := n.start(s)
-		n.await(s, onePass)
+		s := n.start().settle()
 		var ids []catalog.PackageID
 		for step := range 60 {
 			if step%20 == 19 {
-				stop()
-				s.Close()
+				s.stop()
 				n.spoil(random)
-				s = n.open()
-				stop = n.start(s)
+				s = n.start()
 			}
 			if len(ids) == 0 || random.IntN(2) == 0 {
 				id := catalog.PackageID(fmt.Sprintf("%04d-%d", random.IntN(10_000), step))
@@ -150,15 +139,7 @@ func TestRecordsDependOnTheCatalogAlone(t *testing.T) {
 			}
 			time.Sleep(time.Duration(random.IntN(3)) * time.Millisecond)
 		}
-		n.await(s, onePass)
-		n.publish("last", d, pdb("last.pdb", 1))
-		s.Changed("last")
-		n.await(s, func(share.Stats) bool {
-			b, _ := os.ReadFile(filepath.Join(n.dir, "000Admin/server.txt"))
-			return strings.Contains(string(b), "Product of last")
-		})
-		stop()
-		s.Close()
+		s.settle().stop()
 		got, tree := n.records(), n.tree()
 		n.dir += "-of-another-node"
 		n.sync()
@@ -195,10 +176,8 @@ func TestManyPackages(t *testing.T) {
 		n.log++
 		n.packages[id] = &pkg{Package: catalog.Package{ID: id, Product: "app", Version: fmt.Sprint("1.0.", i), State: catalog.StatePurged, VerdictIndex: n.log}}
 	}
-	s := n.open()
-	defer n.start(s)()
 	start := time.Now()
-	n.await(s, onePass)
+	s := n.start().settle()
 	t.Logf("full pass: %v", time.Since(start))
 	history := filepath.Join(n.dir, "000Admin/history.txt")
 	before, err := os.Stat(history)
@@ -209,9 +188,7 @@ func TestManyPackages(t *testing.T) {
 	runtime.ReadMemStats(&memory)
 	allocated := memory.TotalAlloc
 	start = time.Now()
-	n.publish("new", n.pack("new", "new.pdb"), pdb("new.pdb", 1))
-	s.Changed("new")
-	n.await(s, func(st share.Stats) bool { return st.Linked > 0 })
+	s.push("new", n.pack("new", "new.pdb"), pdb("new.pdb", 1)).settle()
 	t.Logf("one more package: %v", time.Since(start))
 	after, err := os.Stat(history)
 	if err != nil || !os.SameFile(before, after) || after.Size() <= before.Size() || after.Size() > before.Size()+200 {

@@ -1,21 +1,19 @@
-// Package share keeps a directory in the layout of a Microsoft symbol store, so
-// that an SMB or NFS server can export it as it is: one cabinet per PE and PDB
-// key of a good package, as a hard link to the node's blob where the member name
-// fits, else as a copy of the cabinet under the right name. Files with names beyond ASCII are unpacked. Like symstore.exe it
-// records which transaction, here a package, brought which files.
+// Package share keeps a directory in the layout of a Microsoft symbol store, so that an SMB or NFS server can export it. There are two
+// forms. One holds CAB files, as hard links to the node's blobs where possible. The other holds uncompressed files, for clients that
+// cannot decompress. It takes real space, so it is limited to the files of the latest packages.
 //
-// A second kind of tree holds the files as they are, for clients that unpack nothing. It takes real space, so it
-// is bounded: the files of the latest packages stay.
+// One rule decides the content: a folder holds the PE file or PDB that an unscoped reader gets for the same path over HTTP. lookup.go
+// asks the catalog, and reconcile.go makes the folder match. Everything else only decides which paths to reconcile, and when:
 //
-// It owns everything below the directory that carries its marker, and nothing
-// else: whatever it does not recognise as its own it leaves alone and counts. It
-// decides nothing: which file answers a key comes from a Catalog, the bytes from
-// Blobs. The tree may be wrong in any way when a Share starts; one pass over the
-// catalog and one over the tree repair it. Later only changed packages and their keys
-// are looked at. Memory grows by 8 bytes per package.
+//   - changes.go reacts to changed packages and corrupt replicas, in proportion to their own files.
+//   - pass.go compares the whole directory with the catalog: when it is opened, daily, and after lost events or errors.
+//   - gaps.go retries the paths that have failed.
 //
-// FORMAT.md has the layout of the tree and the marker. The store's layout is that
-// of "Using SymStore" in the Windows driver documentation, single tier.
+// A single goroutine reads the catalog and changes the directory. It never waits for a download or a copy: workers write these to
+// temporary files (queue.go and stage.go), which it installs only if the catalog still serves them.
 //
-// A Share's methods are safe for concurrent use; Run is called once.
+// The package owns only a directory that has its marker, and leaves files that it does not recognize alone. Memory grows by 9 bytes
+// per package, and by about 200 bytes per uncompressed file.
+//
+// FORMAT.md describes the directory. Its layout is that of "Using SymStore" in the Windows driver documentation, with a single tier.
 package share

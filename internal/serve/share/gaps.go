@@ -1,79 +1,145 @@
 package share
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"symkeep/internal/symid"
+	"time"
 )
 
 const (
-	maxGaps   = 1000 // missing files that are tracked
-	namedGaps = 3    // missing files that the alarm text lists
+	maxGaps   = 10_000 // that are tracked; a pass finds any more again
+	namedGaps = 3      // that the alarm lists
+	maxReason = 100    // bytes, for all of these but the first
+
+	// Limits for the retries of one check, so that a lasting fault causes little load.
+	retriesPerCheck   = 200
+	downloadsPerCheck = 4
 )
 
-// gaps records why a file share is incomplete. Files omitted because of the share's size limit are not included.
+// gaps records why a share differs from HTTP. Files that are omitted because of the size limit are not included.
 type gaps struct {
-	files    map[symid.IndexKey]gap
-	overflow bool  // more files are missing
-	failure  error // the first other error since the last full pass began
+	files     map[request]*gap // by request.lower
+	named     []request        // the keys of those that the alarm lists; they stay the same as long as possible
+	idle      int              // those of files that have no task
+	overflow  int              // further files, since the last pass began
+	recovered bool             // a download that had failed has succeeded since the last check
+
+	failure  error  // the first error that is not about a single file
+	twoTiers string // the name of index2.txt, if there is one
 }
 
-// A gap is a file that the cluster serves but that is missing from the share.
+// A gap is a request whose last attempt has failed.
 type gap struct {
-	key    symid.Key
-	reason string
+	request
+	err      error
+	download bool // a retry needs a download
+	retrying bool // it has a task
+	triedAt  time.Time
+	rest     time.Duration // before the next attempt, in addition to Config.Retry
 }
 
-// add records a missing file, or sets overflow if the list is full.
-func (g *gaps) add(k symid.Key, reason string) {
-	if len(g.files) == maxGaps {
-		g.overflow = true
+func newGaps() gaps { return gaps{files: map[request]*gap{}} }
+
+func (g *gaps) add(r request, failed gap) {
+	if len(g.files) == maxGaps && g.files[r.lower()] == nil {
+		g.overflow++
 		return
 	}
-	if g.files == nil {
-		g.files = map[symid.IndexKey]gap{}
-	}
-	g.files[k.Index()] = gap{k, reason}
+	g.clear(r)
+	failed.request, failed.err = r, withoutPath(failed.err)
+	g.files[r.lower()] = &failed
+	g.idle++
 }
 
-// updateAndReportGaps drops purged files from the list of missing files, and reports the rest through Deps.Incomplete. If the list had
-// overflowed and is now empty, it schedules a full resync instead, to find the files that were not recorded.
-func (s *Share) updateAndReportGaps(ctx context.Context) {
-	maps.DeleteFunc(s.gaps.files, func(_ symid.IndexKey, g gap) bool {
-		cs, err := s.deps.Catalog.Candidates(ctx, g.key)
-		return err == nil && len(cs) == 0
-	})
-	if s.gaps.overflow && len(s.gaps.files) == 0 {
-		s.Resync()
-	} else if s.deps.Incomplete != nil && ctx.Err() == nil {
-		s.deps.Incomplete(s.gaps.text(s.cfg.Dir))
+func (g *gaps) clear(r request) {
+	g.noteTask(r)
+	delete(g.files, r.lower())
+}
+
+// noteTask is called when a request gets a task, so that the backlog counts it only once.
+func (g *gaps) noteTask(r request) {
+	if old := g.files[r.lower()]; old != nil && !old.retrying {
+		old.retrying = true
+		g.idle--
 	}
 }
 
-// text returns the alarm text for the share in dir: the first few missing files, or else the recorded failure. It is empty if the share
-// is complete.
-func (g *gaps) text(dir string) string {
-	if len(g.files) == 0 {
-		if g.failure == nil {
-			return ""
+// hasRoomForOverflow reports whether a pass could track the gaps that did not fit.
+func (g *gaps) hasRoomForOverflow() bool { return g.overflow > 0 && len(g.files) <= maxGaps/2 }
+
+// noteOutcome records why a request has no task. err may be nil.
+func (s *session) noteOutcome(r request, err error) {
+	if err == nil || errors.Is(err, errNoRoom) {
+		s.gaps.clear(r)
+		return
+	}
+	s.gaps.add(r, gap{err: err, triedAt: s.deps.Now()})
+}
+
+// retryGaps reconciles the gaps that have waited longest.
+func (s *session) retryGaps() {
+	now, recovered := s.deps.Now(), s.gaps.recovered
+	s.gaps.recovered = false
+	retries, downloads := 0, 0
+	for _, g := range slices.SortedFunc(maps.Values(s.gaps.files), func(a, b *gap) int { return a.triedAt.Compare(b.triedAt) }) {
+		due := now.Sub(g.triedAt) >= s.cfg.Retry+g.rest
+		withinLimits := retries < retriesPerCheck && (!g.download || downloads < downloadsPerCheck)
+		if s.queue.has(g.request) || !(due && withinLimits || recovered && g.download) {
+			continue
 		}
-		return fmt.Sprintf("the share %s is out of date: %v", dir, g.failure)
+		retries++
+		if g.download {
+			downloads++
+		}
+		s.reconcile(g.request)
 	}
-	var named []string
-	keys := slices.Sorted(maps.Keys(g.files))
-	for _, key := range keys[:min(len(keys), namedGaps)] {
-		f := g.files[key]
-		named = append(named, fmt.Sprintf("%s/%s (%s)", f.key.Name, f.key.StoreID(), f.reason))
+}
+
+// text continues the sentence "the share DIR ..." with what is wrong. It is empty if nothing is.
+func (g *gaps) text() string {
+	var problems []string
+	if g.twoTiers != "" {
+		problems = append(problems, fmt.Sprintf("contains %s, which makes debuggers look for files in the wrong folders: remove it", g.twoTiers))
 	}
-	text := fmt.Sprintf("the share %s is missing %s", dir, strings.Join(named, ", "))
-	more := len(g.files) - len(named)
-	if g.overflow {
-		text += fmt.Sprintf(", and over %d more", more)
-	} else if more > 0 {
+	if g.failure != nil {
+		problems = append(problems, fmt.Sprintf("is out of date: %v", withoutPath(g.failure)))
+	}
+	if len(g.files) > 0 {
+		problems = append(problems, g.listFiles())
+	} else if g.overflow > 0 {
+		problems = append(problems, "is missing files that it will try again soon")
+	}
+	return strings.Join(problems, ", and ")
+}
+
+func (g *gaps) listFiles() string {
+	g.named = slices.DeleteFunc(g.named, func(r request) bool { return g.files[r] == nil })
+	for r := range g.files {
+		if len(g.named) == min(namedGaps, len(g.files)) {
+			break
+		}
+		if !slices.Contains(g.named, r) {
+			g.named = append(g.named, r)
+		}
+	}
+	verb := "is missing "
+	var entries []string
+	for _, r := range g.named {
+		f := g.files[r]
+		reason := f.err.Error()
+		if len(entries) > 0 && len(reason) > maxReason { // an alarm has limited room, and covers two shares
+			reason = strings.ToValidUTF8(reason[:maxReason], "") + "..."
+		}
+		entries = append(entries, fmt.Sprintf("%s (%s)", f.dir(), reason))
+		if errors.Is(f.err, errOutdated) {
+			verb = "is out of date for "
+		}
+	}
+	text := verb + strings.Join(entries, ", ")
+	if more := len(g.files) - len(entries) + g.overflow; more > 0 {
 		text += fmt.Sprintf(", and %d more", more)
 	}
 	return text

@@ -1,6 +1,9 @@
 package share
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,12 +16,17 @@ import (
 // compute the same ids, also for a new tree. The log indexes themselves would not do: clients that read the transactions
 // ask for every id up to the last one, and most entries of the log are no verdicts.
 //
-// A package takes 8 bytes of memory.
-type numbers []uint64 // log indexes of the verdicts, rising
+// A package takes 9 bytes of memory.
+type numbers struct {
+	verdicts []uint64 // log indexes, rising
+	erased   []bool   // the package is purged, and the share has dealt with that
+}
+
+func (n *numbers) last() int { return len(n.verdicts) }
 
 // of returns the id of a transaction, or 0 if the package has none yet.
-func (n numbers) of(verdict uint64) int {
-	if i, ok := slices.BinarySearch(n, verdict); ok {
+func (n *numbers) of(verdict uint64) int {
+	if i, ok := slices.BinarySearch(n.verdicts, verdict); ok {
 		return i + 1
 	}
 	return 0
@@ -26,10 +34,45 @@ func (n numbers) of(verdict uint64) int {
 
 // add returns the id of a package that may be new. It is 0 if a later package has an id already.
 func (n *numbers) add(verdict uint64) int {
-	if len(*n) == 0 || verdict > (*n)[len(*n)-1] {
-		*n = append(*n, verdict)
+	if n.last() == 0 || verdict > n.verdicts[n.last()-1] {
+		n.verdicts, n.erased = append(n.verdicts, verdict), append(n.erased, false)
 	}
 	return n.of(verdict)
+}
+
+// A numbered package is an element of the result of listTransactions.
+type numbered struct {
+	id      catalog.PackageID
+	verdict uint64
+	purged  bool
+}
+
+// listTransactions returns the packages that are transactions, in the order of their ids.
+func listTransactions(ctx context.Context, c Catalog) (found []numbered, _ error) {
+	applied := c.AppliedIndex() // a later verdict might be found without the one before it
+	for before, more := catalog.PackageID(""), true; more; more = before != "" {
+		packages, next, err := c.AllPackages(before, page)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("list packages: %w", err)
+		}
+		for _, p := range packages {
+			if wasGood(p) && p.VerdictIndex <= applied {
+				found = append(found, numbered{p.ID, p.VerdictIndex, p.State == catalog.StatePurged})
+			}
+		}
+		before = next
+	}
+	slices.SortFunc(found, func(a, b numbered) int { return cmp.Compare(a.verdict, b.verdict) })
+	return found, nil
+}
+
+// PackageOf returns the package that has a transaction number on every share of the cluster, or "" if there is none. It reads all packages.
+func PackageOf(ctx context.Context, c Catalog, no int) (catalog.PackageID, error) {
+	all, err := listTransactions(ctx, c)
+	if err != nil || no < 1 || no > len(all) {
+		return "", err
+	}
+	return all[no-1].id, nil
 }
 
 // A transaction is a package with its id.

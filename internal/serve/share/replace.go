@@ -26,7 +26,7 @@ type replacement struct {
 }
 
 // rewrite is replace for text that is written line by line.
-func (t *tree) rewrite(name string, write func(w *bufio.Writer) error) (changed bool, err error) {
+func (t *tree) rewrite(name string, write func(w *bufio.Writer) error) error {
 	return t.replace(name, func(out io.Writer) error {
 		w := bufio.NewWriter(out)
 		if err := write(w); err != nil {
@@ -36,17 +36,18 @@ func (t *tree) rewrite(name string, write func(w *bufio.Writer) error) (changed 
 	})
 }
 
-// replace makes what write writes the content of the file name, and reports whether that changed it. After an error the old
-// file is still there.
-func (t *tree) replace(name string, write func(w io.Writer) error) (changed bool, err error) {
+// replace makes what write writes the content of the file name. After an error the old file is still there.
+func (t *tree) replace(name string, write func(w io.Writer) error) (err error) {
 	r := &replacement{tree: t, name: name}
 	if r.old, _, err = t.open(name); errors.Is(err, fs.ErrNotExist) {
 		err = r.differ()
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	return r.end(write(r))
+	changed, err := r.end(write(r))
+	t.changed = t.changed || changed
+	return err
 }
 
 func (r *replacement) Write(p []byte) (int, error) {
@@ -100,6 +101,10 @@ func (r *replacement) end(err error) (changed bool, _ error) {
 
 // appendTo adds to the end of a file, with one write, so that readers see no part of a line.
 func (t *tree) appendTo(name string, b []byte) error {
+	if err := t.checkType(name, 0); err != nil {
+		return err
+	}
+	t.changed = true
 	f, err := t.root.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		return err

@@ -2,189 +2,132 @@ package share
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"maps"
-	"math"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/sleep"
 )
 
-// A Catalog says what the tree should hold. Its methods read the replicated state
-// and may be called at any time.
+// A Catalog says what the share should hold. Its methods are those of raftfsm.FSM, without a scope.
 type Catalog interface {
-	// StoreKeys returns at most limit keys of kind symid.KindPE and KindPDB that
-	// follow after in a fixed order, whatever answers them; "" starts.
-	StoreKeys(ctx context.Context, after symid.IndexKey, limit int) ([]symid.Key, error)
-	// Candidates returns files of good packages that have key, the one that answers it
-	// first. Of many packages with the same file it may leave out some.
-	Candidates(ctx context.Context, key symid.Key) ([]catalog.Candidate, error)
-	// Files returns at most limit files of a package, numbered from first on, by
-	// number; none at the end.
-	Files(ctx context.Context, id catalog.PackageID, first, limit int) ([]catalog.File, error)
-	// Package returns a package, whatever became of it, or an error that wraps
-	// catalog.ErrNotFound.
-	Package(ctx context.Context, id catalog.PackageID) (catalog.Package, error)
-	// Packages returns at most limit packages with ids below before, and the before of
-	// the next page; "" starts and ends.
-	Packages(ctx context.Context, before catalog.PackageID, limit int) ([]catalog.Package, catalog.PackageID, error)
-	// Applied returns a log index up to which the other methods show all changes.
-	Applied() uint64
+	Find(keys []symid.Key) (c catalog.Candidate, found bool, err error)
+	Lookup(key symid.IndexKey) ([]catalog.Candidate, error)
+	LookupPreferGood(key symid.IndexKey, limit int) ([]catalog.Candidate, error)
+	Keys(kinds []symid.Kind, after symid.IndexKey, limit int) ([]symid.IndexKey, error)
+	SharedKeys(kind symid.Kind, idPrefix string, after symid.IndexKey, limit int) ([]symid.IndexKey, error)
+	KeysOfBlob(d catalog.Digest) ([]symid.Key, error)
+	Blob(d catalog.Digest) (catalog.Blob, error)
+	Files(id catalog.PackageID, after, limit int) ([]catalog.File, error)
+	Package(id catalog.PackageID) (catalog.Package, error)
+	// AllPackages is FSM.Packages without a filter.
+	AllPackages(before catalog.PackageID, limit int) (page []catalog.Package, next catalog.PackageID, err error)
+	AppliedIndex() uint64
 }
 
-// Blobs is the node's store of packed files.
+// Blobs gives access to the contents of files.
 type Blobs interface {
-	// Path returns where the blob is if the node has it, on the file system of
-	// the data directory.
+	// Path returns where the node stores its replica of a blob, if it has one.
 	Path(d catalog.Digest) string
-	// Fetch gets a blob the node lacks from a peer; it may block for long.
-	Fetch(ctx context.Context, d catalog.Digest) error
+	// Download copies a blob to a file in the data directory, which exists until release is called. It may block for long, and calls
+	// progress while bytes arrive.
+	Download(ctx context.Context, d catalog.Digest, progress func()) (path string, release func(), err error)
+	// NeedsBucket reports whether no running node has a replica, so that Download would wait for the bucket.
+	NeedsBucket(b catalog.Blob) bool
+	// Suspect reports that the node's replica could not be decoded.
+	Suspect(d catalog.Digest, err error)
 }
 
-// Config of a Share.
+// Config of a Share. All durations must be positive.
 type Config struct {
-	Dir     string // the tree; made if missing, else empty or ours
+	Dir     string // the share's directory
 	DataDir string // the node's data directory
-	// Unpacked makes it a tree of files that are not compressed, of at most so many bytes; 0: it is one of
-	// cabinets. Such a tree may be on another file system than the data directory.
+	// Unpacked is the size limit in bytes for a share of uncompressed files, which may be on any file system. 0 selects CAB files.
 	Unpacked int64
-	Cluster  catalog.ClusterID // the tree belongs to
 
-	Rescan   time.Duration // between full passes; default 24 h
-	Retry    time.Duration // until the full pass after one with failures, doubled each time; default 1 min
-	RetryMax time.Duration // bound of that; default 1 h
-	Relief   time.Duration // between looks at the disk of unpacked files; default 1 min
+	Check  time.Duration // between checks of the directory and the disk; default 1 s
+	Retry  time.Duration // until a failed file is tried again; default 5 s
+	Repeat time.Duration // minimum pause before a pass that follows an error; default 15 s
+	Rescan time.Duration // between regular passes; default 24 h
+	Stall  time.Duration // without progress until that is a problem; default 5 min
 }
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
-	return Config{Rescan: 24 * time.Hour, Retry: time.Minute, RetryMax: time.Hour, Relief: time.Minute}
+	return Config{Check: time.Second, Retry: 5 * time.Second, Repeat: 15 * time.Second, Rescan: 24 * time.Hour, Stall: 5 * time.Minute}
 }
 
-// Validate reports every problem at once.
-func (c Config) Validate() error {
-	var errs []error
-	if c.Dir == "" || c.DataDir == "" || c.Cluster == "" {
-		errs = append(errs, fmt.Errorf("share: directory %q, data directory %q, cluster %q: all three are required", c.Dir, c.DataDir, c.Cluster))
+func (c Config) form() form {
+	if c.Unpacked > 0 {
+		return unpacked
 	}
-	if c.Unpacked < 0 {
-		errs = append(errs, fmt.Errorf("share: the size limit for uncompressed files (%d) must not be negative", c.Unpacked))
-	}
-	if c.Rescan <= 0 || c.Retry <= 0 || c.RetryMax < c.Retry || c.Relief <= 0 {
-		errs = append(errs, fmt.Errorf("share: rescan %v, retry %v to %v, relief %v: expected positive durations, with the minimum retry delay first", c.Rescan, c.Retry, c.RetryMax, c.Relief))
-	}
-	return errors.Join(errs...)
-}
-
-// Stats count what a Share did.
-type Stats struct {
-	// Since the start.
-	Linked, Copied, Removed, Failed int64
-	Records                         int64 // files of 000Admin and refs.ptr that were changed
-	Passes                          int64 // full passes
-
-	// In the last full pass.
-	Present int64          // files that are as they should be
-	Foreign int64          // entries that are not ours and were left alone
-	Skipped map[string]int // keys without a file, by reason
+	return packed
 }
 
 // Deps are what a Share works with.
 type Deps struct {
 	Catalog Catalog
 	Blobs   Blobs
-	Now     func() time.Time // wall clock, for pingme.txt
+	Now     func() time.Time
 	Log     *slog.Logger
-	// Excess returns how many bytes have to go from the disk of the tree before there is room for what can
-	// be made again, 0 or less if there is some. nil: nothing has to.
-	Excess func() int64
-	// Incomplete is called after each update with a text that names the missing files, or with "". It may be nil.
-	Incomplete func(text string)
+	// Current returns nil if the catalog has everything that was committed before the call.
+	Current func(context.Context) error
+	// Room returns how many bytes the share's file system can take before it reaches the no-rebalance level. Above that, it is negative.
+	Room func() int64
 }
 
-func (d Deps) excess() int64 {
-	if d.Excess == nil {
-		return math.MinInt64 / 2
-	}
-	return d.Excess()
-}
-
-// maxChanged bounds the packages that wait for a look; with more, everything is
-// looked at.
+// maxChanged bounds the changes that wait. A pass replaces any more.
 const maxChanged = 4096
 
-// maxBatch is how many changed packages share one update of the lists of transactions.
-const maxBatch = 64
-
-// A Share is one node's share tree.
+// A Share is one share directory of a node. Its methods are safe for concurrent use.
 type Share struct {
-	cfg     Config
-	deps    Deps
-	tree    *tree
-	budget  budget        // of Run alone
-	numbers numbers       // of Run alone
-	gaps    gaps          // of Run alone
-	wake    chan struct{} // holds a token when changed or all has news
+	cfg  Config
+	deps Deps
+	wake chan struct{} // holds a value when there is news for Run
 
-	mu      sync.Mutex
-	changed []catalog.PackageID // in the order of the changes
-	all     bool                // a full pass is due
-	stats   Stats
+	mu     sync.Mutex
+	news   news
+	report report
 }
 
-// Open takes the directory: it is made, or is empty, or carries the marker of the
-// cluster. It is an error if files of the data directory cannot be hard-linked
-// there, or if another process uses it.
-func Open(cfg Config, d Deps) (*Share, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	f := packed
-	if cfg.Unpacked > 0 {
-		f = unpacked
-	}
-	t, err := openTree(cfg.Dir, cfg.Cluster, f)
-	if err != nil {
-		return nil, fmt.Errorf("share directory %s: %w", cfg.Dir, err)
-	}
-	if f == packed {
-		if err := t.probe(cfg.DataDir); err != nil {
-			t.close()
-			return nil, fmt.Errorf("share directory %s: %w", cfg.Dir, err)
-		}
-	}
-	return &Share{
-		cfg: cfg, deps: d, tree: t, budget: budget{most: cfg.Unpacked},
-		wake: make(chan struct{}, 1),
-	}, nil
+// news are the changes that Run has not taken yet.
+type news struct {
+	packages []catalog.PackageID // in the order of the changes
+	damaged  []catalog.Digest
+	resync   bool // anything may have changed
 }
 
-// Close lets go of the directory. Call it after Run.
-func (s *Share) Close() { s.tree.close() }
+func (n news) count() int { return len(n.packages) + len(n.damaged) }
 
-// Changed says that a package became good, was deleted, restored or purged. It never
-// blocks. Call it in the order of the changes, once the change can be read from the
-// Catalog.
+// New returns a Share. Nothing is read or written before Run.
+func New(cfg Config, d Deps) *Share {
+	return &Share{cfg: cfg, deps: d, wake: make(chan struct{}, 1), report: report{comparing: true}}
+}
+
+// Changed says that a package became good, or was deleted, undeleted or purged. It never blocks. Call it in the order of the changes,
+// once the change can be read from the Catalog.
 func (s *Share) Changed(id catalog.PackageID) {
-	s.mu.Lock()
-	if len(s.changed) < maxChanged {
-		s.changed = append(s.changed, id)
-	} else {
-		s.all = true
-		s.changed = nil
-	}
-	s.mu.Unlock()
-	s.nudge()
+	s.tell(func(n *news) { n.packages = append(n.packages, id) })
+}
+
+// Damaged says that the node's replica of a blob was corrupt. The share may have hard links to it.
+func (s *Share) Damaged(d catalog.Digest) {
+	s.tell(func(n *news) { n.damaged = append(n.damaged, d) })
 }
 
 // Resync says that anything may have changed, as after a restored snapshot.
 func (s *Share) Resync() {
+	s.tell(func(n *news) { n.resync = true })
+}
+
+func (s *Share) tell(add func(*news)) {
 	s.mu.Lock()
-	s.all = true
+	add(&s.news)
+	if len(s.news.packages) > maxChanged {
+		s.news.packages, s.news.resync = nil, true
+	}
 	s.mu.Unlock()
 	s.nudge()
 }
@@ -196,71 +139,50 @@ func (s *Share) nudge() {
 	}
 }
 
-// Stats returns a copy of the counts.
-func (s *Share) Stats() Stats {
+// take returns the news, and counts them as backlog until the next report. If a resync is due, it returns only that: changes may have
+// been lost, so new transactions cannot be numbered before the pass.
+func (s *Share) take() (n news) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st := s.stats
-	st.Skipped = maps.Clone(st.Skipped)
-	return st
+	if s.news.resync {
+		s.news.resync, s.report.comparing = false, true
+		return news{resync: true}
+	}
+	n, s.news = s.news, news{}
+	s.report.backlog += n.count()
+	return n
 }
 
-// Run keeps the tree until ctx ends and then returns nil. It starts with a full
-// pass. Files that cannot be made are tried again; nothing ends Run early.
-func (s *Share) Run(ctx context.Context) error {
-	retry, retrying := s.cfg.Retry, false
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	relief := time.NewTicker(s.cfg.Relief)
-	defer relief.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-relief.C:
-			s.relieve()
-			continue
-		case <-timer.C:
-			s.Resync()
-		case <-s.wake:
+// Run keeps the directory up to date until ctx ends. While the directory is unusable, Status says why, and Run keeps trying to open it.
+func (s *Share) Run(ctx context.Context, cluster catalog.ClusterID) {
+	s.publish(report{comparing: true, progressAt: s.deps.Now()})
+	for reopened := false; ; reopened = true {
+		t, err := openTree(s.cfg, cluster)
+		if err != nil {
+			s.publish(report{comparing: true, problem: "cannot be used: " + err.Error(), progressAt: s.deps.Now()})
+		} else {
+			s.use(ctx, t, reopened)
 		}
-		full, failures := s.work(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case failures > 0 && (full || !retrying): // later failures do not put a retry off
-			timer.Reset(retry)
-			retry, retrying = min(2*retry, s.cfg.RetryMax), true
-		case full:
-			timer.Reset(s.cfg.Rescan)
-			retry, retrying = s.cfg.Retry, false
+		// The pause also lets someone who empties or replaces the directory finish.
+		if !sleep.For(ctx, s.cfg.Check) {
+			return
 		}
 	}
 }
 
-// work does whatever is due. It reports whether that was everything.
-func (s *Share) work(ctx context.Context) (full bool, failures int) {
-	s.mu.Lock()
-	full, s.all = s.all, false
-	s.mu.Unlock()
-	p := &pass{s: s}
-	if full {
-		p.everything(ctx)
+// use updates a tree until ctx ends, or the tree is no longer the configured directory. It closes the tree.
+func (s *Share) use(ctx context.Context, t *tree, reopened bool) {
+	defer t.close()
+	s.publish(report{comparing: true, progressAt: s.deps.Now()})
+	for s.deps.Current(ctx) != nil { // otherwise the share would lose the files of packages that the catalog does not have yet
+		if !sleep.For(ctx, s.cfg.Check) {
+			return
+		}
 	}
-	p.drain(ctx)
-	p.close()
-	s.updateAndReportGaps(ctx)
-	if p.failures > 0 && ctx.Err() == nil {
-		s.deps.Log.Warn("file share is incomplete, will retry", "failures", p.failures, "err", p.first)
+	session := newSession(s, t)
+	session.passes.repeat = reopened // files may still be disappearing during the first pass
+	if err := session.run(ctx); ctx.Err() == nil {
+		s.publish(report{comparing: true, progressAt: s.deps.Now()})
+		s.deps.Log.Warn("file share directory has changed, opening it again", "dir", s.cfg.Dir, "err", err)
 	}
-	return full, p.failures
-}
-
-// next takes the packages that have waited longest for a look. due reports whether everything has to be looked at, too.
-func (s *Share) next() (batch []catalog.PackageID, due bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := min(len(s.changed), maxBatch)
-	batch, s.changed = s.changed[:n:n], s.changed[n:]
-	return batch, s.all
 }

@@ -2,164 +2,146 @@ package share
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
-	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
-	"symkeep/internal/sys/lockfile"
 )
 
-// A tree is the directory on disk. All access goes through an os.Root, which no
-// symbolic link leads out of.
+// errForeign says that an entry which the share has not created is in the way.
+var errForeign = errors.New("not created by symkeep; move it elsewhere")
+
+// largeFile is a size below which every file fits into a cabinet. Tests lower it.
+var largeFile int64 = 1 << 30
+
+// A tree is the directory on disk. All access goes through an os.Root, which no symbolic link leads out of. Workers use only form, root
+// and link.
 type tree struct {
 	form   form
 	root   *os.Root
 	tmp    *os.File // the directory .tmp
 	marker *os.File // holds the lock
+
+	rootInfo, markerInfo, tmpInfo fs.FileInfo // when the tree was opened
+	hasAdmin, hasPing             bool
+	ignoresCase                   bool // the file system does
+
+	otherSpellings map[string][]string // the entries of the root that are not in lower case, by symid.Lower
+	replaced       error               // once check has failed
+	changed        bool                // since the last ping
 }
 
-type markerFile struct {
-	Version int               `json:"version"`
-	Cluster catalog.ClusterID `json:"cluster_id"`
+// sameName reports whether two names mean the same directory entry.
+func (t *tree) sameName(a, b string) bool { return a == b || t.ignoresCase && strings.EqualFold(a, b) }
+
+// listSpellings reads the root. The share tracks its own changes, so this is needed only once per pass.
+func (t *tree) listSpellings() error {
+	t.otherSpellings = map[string][]string{}
+	return t.each(".", func(e fs.DirEntry) error {
+		if e.IsDir() || symid.Fold(e.Name()) == twoTierName {
+			t.addSpelling(e.Name())
+		}
+		return nil
+	})
 }
 
-// openTree opens dir for cluster, making it if it is missing or empty.
-func openTree(dir string, cluster catalog.ClusterID, f form) (*tree, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
+func (t *tree) addSpelling(name string) {
+	lower := symid.Lower(name)
+	known := slices.ContainsFunc(t.otherSpellings[lower], func(other string) bool { return t.sameName(other, name) })
+	if name != lower && !known {
+		t.otherSpellings[lower] = append(t.otherSpellings[lower], name)
 	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return nil, err
-	}
-	t := &tree{form: f, root: root}
-	if err := t.take(cluster); err != nil {
-		t.close()
-		return nil, err
-	}
-	return t, nil
 }
 
-// take makes the directory ours to change.
-func (t *tree) take(cluster catalog.ClusterID) error {
-	if err := t.claim(cluster); err != nil {
-		return err
+// spellings returns the directories in the root whose names differ from name at most in case.
+func (t *tree) spellings(name string) ([]string, error) {
+	lower := symid.Lower(name)
+	names := slices.Clone(t.otherSpellings[lower])
+	if slices.ContainsFunc(names, func(other string) bool { return t.sameName(other, lower) }) {
+		return names, nil
 	}
-	if err := t.mkdir(tmpName); err != nil {
-		return err
+	st, err := t.root.Lstat(lower)
+	if err == nil && st.IsDir() {
+		names = append(names, lower)
 	}
-	var err error
-	if t.tmp, err = t.root.Open(tmpName); err != nil {
-		return err
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
 	}
-	return t.clearTmp()
+	return names, err
 }
 
-func (t *tree) close() {
-	for _, f := range []*os.File{t.tmp, t.marker} {
-		if f != nil {
-			_ = lockfile.Close(f)
+// twoTierFile returns the name of index2.txt if the share has one, in any case.
+func (t *tree) twoTierFile() string {
+	for _, name := range append([]string{twoTierName}, t.otherSpellings[twoTierName]...) {
+		if t.exists(name) {
+			return name
 		}
 	}
-	_ = t.root.Close()
+	return ""
 }
 
-// claim checks the marker, or sets it in an empty directory, and locks it.
-func (t *tree) claim(cluster catalog.ClusterID) error {
-	if _, err := t.root.Lstat(markerName); errors.Is(err, fs.ErrNotExist) {
-		if err := t.mark(cluster); err != nil {
-			return err
-		}
-	}
-	st, err := t.root.Lstat(markerName)
-	if err != nil {
-		return err
-	}
-	if !st.Mode().IsRegular() || st.Size() > 4096 {
-		return fmt.Errorf("marker %s: not written by symkeep, expected a small JSON file", markerName)
-	}
-	if t.marker, err = t.root.Open(markerName); err != nil {
-		return err
-	}
-	b, err := io.ReadAll(t.marker)
-	if err != nil {
-		return err
-	}
-	var m markerFile
-	switch err := json.Unmarshal(b, &m); {
-	case err != nil:
-		return fmt.Errorf("marker %s: not JSON: %w", markerName, err)
-	case m.Version != int(t.form):
-		return fmt.Errorf("marker %s: version %d, expected %d (1: CAB files, 2: uncompressed files): use another directory", markerName, m.Version, t.form)
-	case m.Cluster != cluster:
-		return fmt.Errorf("the directory belongs to cluster %s, but this is cluster %s; use a different directory", m.Cluster, cluster)
-	}
-	if err := lockfile.Lock(t.marker); err != nil {
-		return fmt.Errorf("another node is using the directory; each node needs its own: %w", err)
-	}
-	return nil
+func (t *tree) exists(name string) bool {
+	_, err := t.root.Lstat(name)
+	return err == nil
 }
 
-func (t *tree) mark(cluster catalog.ClusterID) error {
-	d, err := t.root.Open(".")
+func (t *tree) isLinkTo(name string, f *os.File) bool {
+	link, err := t.root.Lstat(name)
 	if err != nil {
-		return err
+		return false
 	}
-	defer d.Close()
-	names, err := d.Readdirnames(4)
-	if err != nil && err != io.EOF {
-		return err
-	}
-	for _, n := range names {
-		if n != markerNew { // left by a crash right here
-			return fmt.Errorf("the directory contains %q but no %s, so symkeep will not modify it; use an empty directory", n, markerName)
-		}
-	}
-	b, err := json.Marshal(markerFile{int(t.form), cluster})
-	if err != nil {
-		return err
-	}
-	f, err := t.root.OpenFile(markerNew, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return durable.RenameIn(t.root, markerNew, markerName)
+	st, err := f.Stat()
+	return err == nil && os.SameFile(link, st)
 }
+
+// checkType returns nil if an entry is missing, or has a type: fs.ModeDir, or 0 for a regular file.
+func (t *tree) checkType(name string, want fs.FileMode) error {
+	st, err := t.root.Lstat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil || st.Mode().Type() == want:
+		return err
+	case want.IsDir():
+		return fmt.Errorf("%s: not a directory, and %w", name, errForeign)
+	}
+	return fmt.Errorf("%s: not a regular file, and %w", name, errForeign)
+}
+
+// checkFolder returns an error if something else is in the place of a folder.
+func (t *tree) checkFolder(r request) error {
+	if err := t.checkType(r.name, fs.ModeDir); err != nil {
+		return err
+	}
+	return t.checkType(r.dir(), fs.ModeDir)
+}
+
+// checkFile returns an error if something else than a regular file is at a place.
+func (t *tree) checkFile(at place) error { return t.checkType(at.file(), 0) }
 
 // mkdir makes one directory, or accepts the one that is there.
 func (t *tree) mkdir(name string) error {
-	err := t.root.Mkdir(name, 0o755)
-	if !errors.Is(err, fs.ErrExist) {
+	if err := t.root.Mkdir(name, 0o755); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	st, err := t.root.Lstat(name)
-	if err == nil && !st.IsDir() {
-		return fmt.Errorf("%s: not a directory, and not created by symkeep; move it elsewhere", name)
-	}
-	return err
+	return t.checkType(name, fs.ModeDir)
 }
-
-// packMagic starts the header reserve of every cabinet of internal/store/cab, at byte 40.
-const packMagic = "SYMKPACK"
 
 func isTmp(name string) bool { return strings.HasPrefix(name, "new-") }
 
 // tmpPath returns the path of a new file in .tmp.
 func tmpPath() string { return path.Join(tmpName, "new-"+rand.Text()) }
+
+// discard removes a temporary file, if it is still there.
+func (t *tree) discard(tmp string) { _ = t.root.Remove(tmp) }
 
 func (t *tree) clearTmp() error {
 	return t.each(tmpName, func(e fs.DirEntry) error {
@@ -193,54 +175,67 @@ func (t *tree) each(dir string, fn func(fs.DirEntry) error) error {
 	}
 }
 
-// probe proves that a file of dataDir can be linked into the tree.
-func (t *tree) probe(dataDir string) error {
-	dir := filepath.Join(dataDir, "tmp")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
+// isFolder reports whether an entry in the directory of a name can be a folder of the share.
+func isFolder(e fs.DirEntry) bool { return e.IsDir() && isID(e.Name()) }
+
+// eachFolder calls fn with the folders in the directory of a name, if it exists.
+func (t *tree) eachFolder(name string, fn func(request) error) error {
+	err := t.each(name, func(e fs.DirEntry) error {
+		if !isFolder(e) {
+			return nil
+		}
+		return fn(request{name, e.Name()})
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	f, err := os.CreateTemp(dir, "share-probe-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	if err := f.Close(); err != nil {
-		return err
-	}
-	tmp := tmpPath()
-	if err := t.link(f.Name(), tmp); err != nil {
-		return fmt.Errorf("cannot create a hard link from data directory %s: both directories must be on the same file system, and it must support hard links: %w", dataDir, err)
-	}
-	return t.root.Remove(tmp)
+	return err
 }
 
-// open opens the regular file name with its size; a symbolic link is an error.
+// countForeign returns how many entries of a folder the share has not created.
+func (t *tree) countForeign(r request) (count int) {
+	_ = t.each(r.dir(), func(e fs.DirEntry) error { // reconcile has reported its errors
+		at := place{r, e.Name()}
+		isOwnFile := slices.Contains(t.form.places(r), at) && t.isOurs(at)
+		if !isOwnFile && e.Name() != refsName {
+			count++
+		}
+		return nil
+	})
+	return count
+}
+
+// open opens a regular file.
 func (t *tree) open(name string) (*os.File, fs.FileInfo, error) {
 	st, err := t.root.Lstat(name)
 	if err != nil {
 		return nil, nil, err
 	}
 	if !st.Mode().IsRegular() {
-		return nil, nil, fmt.Errorf("%s: unexpected file type %s, not created by symkeep; move it elsewhere", name, st.Mode().Type())
+		return nil, nil, fmt.Errorf("%s: not a regular file, and %w", name, errForeign)
 	}
 	f, err := t.root.Open(name)
 	return f, st, err
 }
 
-// isOurs reports whether the regular file at p starts as the cabinets we make do.
-// Damage further on does not change whose it is. For an unpacked file its place and size tell.
-func (t *tree) isOurs(p place) bool {
-	f, st, err := t.open(p.file())
+// packMagic starts the header reserve of every cabinet of internal/store/cab, at byte 40.
+const packMagic = "SYMKPACK"
+
+// isOurs reports whether the share has written the file at a place. For a cabinet, its first bytes tell. For an uncompressed file, its
+// place and size do, and under an unusual ID also refs.ptr.
+func (t *tree) isOurs(at place) bool {
+	if at.isPlain() {
+		st, err := t.root.Lstat(at.file())
+		if err != nil || !st.Mode().IsRegular() || !t.form.needsPlain(at.name) && st.Size() < largeFile {
+			return false
+		}
+		return ownID(at.id) == at.id || t.exists(at.refs())
+	}
+	f, _, err := t.open(at.file())
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	if p.unpacked() {
-		return t.form == unpacked || !symid.IsASCII(p.name) || st.Size() >= largeFile
-	}
-	if st.Size() == 0 {
-		return false
-	}
 	var head [48]byte
 	if _, err := f.ReadAt(head[:], 0); err != nil {
 		return false
@@ -248,37 +243,103 @@ func (t *tree) isOurs(p place) bool {
 	return string(head[:4]) == "MSCF" && string(head[40:48]) == packMagic
 }
 
-// install moves the finished file tmp to its place.
-func (t *tree) install(tmp string, p place) error {
-	defer func() { _ = t.root.Remove(tmp) }() // after a failure, or if both names were links to one file
-	if err := t.mkdir(p.name); err != nil {
+// install moves a finished temporary file to its place.
+func (t *tree) install(tmp string, at place) error {
+	if err := t.check(); err != nil { // a directory that is being emptied must end up empty
 		return err
 	}
-	if err := t.mkdir(p.dir()); err != nil {
+	isNew := !t.exists(at.name)
+	if err := t.mkdir(at.name); err != nil {
 		return err
 	}
-	if st, err := t.root.Lstat(p.file()); err == nil && !st.Mode().IsRegular() {
-		return fmt.Errorf("%s: unexpected file type %s, not created by symkeep; move it elsewhere", p.file(), st.Mode().Type())
+	if isNew || !t.ignoresCase {
+		t.addSpelling(at.name)
 	}
-	return durable.RenameIn(t.root, tmp, p.file())
-}
-
-// prune removes refs.ptr of a key that has no file, and the folders of p that are empty.
-func (t *tree) prune(p place) {
-	_ = t.root.Remove(p.refs())
-	if t.root.Remove(p.dir()) == nil { // fails while anything is in there
-		_ = t.root.Remove(p.name)
+	err := t.mkdir(at.dir())
+	if err == nil {
+		err = t.checkFile(at)
 	}
-}
-
-// ping notes a change of the tree.
-func (t *tree) ping(now time.Time) error {
-	f, err := t.root.OpenFile(pingName, os.O_CREATE|os.O_WRONLY, 0o644)
+	if err == nil {
+		err = durable.RenameIn(t.root, tmp, at.file())
+	}
 	if err != nil {
+		t.prune(at.request)
 		return err
 	}
-	if err := f.Close(); err != nil {
+	t.changed = true
+	return nil
+}
+
+// setTime sets the modification time of a file, if it has another one.
+func (t *tree) setTime(at place, stamp time.Time) error {
+	if st, err := t.root.Lstat(at.file()); err == nil && st.ModTime().Equal(stamp) {
+		return nil
+	}
+	return t.root.Chtimes(at.file(), stamp, stamp)
+}
+
+// remove removes a file, and the refs.ptr that describes it.
+func (t *tree) remove(at place) error {
+	if err := t.root.Remove(at.file()); err != nil {
 		return err
 	}
+	t.changed = true
+	t.removeRefs(at.request)
+	return nil
+}
+
+func (t *tree) removeRefs(r request) {
+	if t.checkType(r.refs(), 0) == nil {
+		_ = t.root.Remove(r.refs())
+	}
+}
+
+// removeFolder removes the share's files from a folder, and the folder if it is then empty.
+func (t *tree) removeFolder(r request) error {
+	for _, at := range t.form.places(r) {
+		if !t.isOurs(at) {
+			continue
+		}
+		if err := t.remove(at); err != nil {
+			return err
+		}
+	}
+	t.prune(r)
+	return nil
+}
+
+// prune removes refs.ptr from a folder without a file, and the directories that are then empty.
+func (t *tree) prune(r request) {
+	if !t.exists(r.plain().file()) && !t.exists(r.cabinet().file()) {
+		t.removeRefs(r)
+	}
+	t.removeEmpty(r.dir())
+	t.pruneName(r.name)
+}
+
+// pruneName removes the directory of a name, if it is empty.
+func (t *tree) pruneName(name string) {
+	if !t.removeEmpty(name) {
+		return
+	}
+	lower := symid.Lower(name)
+	t.otherSpellings[lower] = slices.DeleteFunc(t.otherSpellings[lower], func(other string) bool { return t.sameName(other, name) })
+	if len(t.otherSpellings[lower]) == 0 {
+		delete(t.otherSpellings, lower)
+	}
+}
+
+// removeEmpty removes a directory if it is empty, and reports whether it is gone.
+func (t *tree) removeEmpty(dir string) bool {
+	st, err := t.root.Lstat(dir)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && st.IsDir() && t.root.Remove(dir) == nil
+}
+
+// ping sets the time of pingme.txt, if the tree has changed.
+func (t *tree) ping(now time.Time) error {
+	if !t.changed || !t.hasPing {
+		return nil
+	}
+	t.changed = false
 	return t.root.Chtimes(pingName, now, now)
 }

@@ -1,84 +1,51 @@
 package share_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/share"
 	"symkeep/internal/symid"
 )
 
-// packageAt returns the id of a package of some minute.
-func packageAt(minute int) catalog.PackageID {
-	ms := time.Date(2026, 1, 1, 0, minute, 0, 0, time.UTC).UnixMilli()
-	id := []byte(strings.Repeat("0", 26))
-	for i := 9; i >= 0; i-- {
-		id[i] = catalog.PackageIDChars[ms&31]
-		ms >>= 5
-	}
-	return catalog.PackageID(id)
-}
-
-// publishPDB makes a good package with one PDB of size bytes.
-func (n *node) publishPDB(minute, size int, name string) {
+// publishPDB adds a PDB of size bytes to the package of a minute, and returns its path in a share of uncompressed files.
+func (n *node) publishPDB(minute, size int, name string) string {
 	n.publish(packageAt(minute), n.pack(strings.Repeat(name[:1], size), name), pdb(name, minute))
+	return plainAt(pdb(name, minute))
 }
 
-func (n *node) unpackedShare(most int64, excess func() int64) *share.Share {
-	n.t.Helper()
-	cfg, deps := n.config(), n.deps()
-	cfg.Unpacked, cfg.Relief = most, time.Millisecond
-	deps.Excess = excess
-	s, err := share.Open(cfg, deps)
-	if err != nil {
-		n.t.Fatal(err)
+// used returns the size of the uncompressed PDBs, including those that are being written.
+func (n *node) used() (bytes int64) {
+	installed, _ := filepath.Glob(filepath.Join(n.dir, "*.pdb", "*", "*.pdb"))
+	staged, _ := filepath.Glob(filepath.Join(n.dir, ".tmp", "*"))
+	for _, name := range append(installed, staged...) {
+		if st, err := os.Stat(name); err == nil {
+			bytes += st.Size()
+		}
 	}
-	n.t.Cleanup(s.Close)
-	return s
-}
-
-func unpackedPath(name string, minute int) string {
-	return name + "/" + pdb(name, minute).StoreID() + "/" + name
+	return bytes
 }
 
 // LLDB looks for NAME/ID/NAME, with the name as the image has it.
 func TestUnpacked(t *testing.T) {
-	n := newNode(t)
-	n.publishPDB(1, 3000, "App.pdb")
+	n := newUnpacked(t, 1<<20)
+	path := n.publishPDB(1, 3000, "App.pdb")
 	n.publish(packageAt(2), n.pack("image", "app.exe"), symid.PEKey("App.exe", symid.CodeID{Timestamp: 1, ImageSize: 2}))
-	for range 2 { // the second time nothing is written
-		s := n.unpackedShare(1<<20, nil)
-		st := n.run(s, onePass)
-		s.Close()
-		n.wantTree(unpackedPath("App.pdb", 1), "App.exe/000000012/App.exe")
-		if st.Present != 2 || st.Failed != 0 {
-			t.Errorf("stats %+v, want two files", st)
-		}
+	n.sync()
+	if n.sync() {
+		t.Error("a second pass changed the share")
 	}
-	b, err := os.ReadFile(filepath.Join(n.dir, unpackedPath("App.pdb", 1)))
-	if err != nil || string(b) != strings.Repeat("A", 3000) {
-		t.Errorf("%d bytes, %v; want the PDB as it was pushed", len(b), err)
-	}
-	// A damaged file is replaced, and one whose package is gone is removed.
-	if err := os.WriteFile(filepath.Join(n.dir, unpackedPath("App.pdb", 1)), b[:100], 0o644); err != nil {
-		t.Fatal(err)
-	}
-	s := n.unpackedShare(1<<20, nil)
-	if st := n.run(s, onePass); st.Copied != 1 {
-		t.Errorf("stats %+v, want the damaged file written anew", st)
-	}
-	s.Close()
+	n.wantTree(path, "App.exe/000000012/App.exe")
+	n.write(path, "truncated")
+	n.sync()
+	n.wantFile(path, strings.Repeat("A", 3000))
 	n.become(packageAt(1), catalog.StateTrashed)
-	s = n.unpackedShare(1<<20, nil)
-	s.Changed(packageAt(1))
-	n.run(s, onePass)
-	s.Close()
+	n.sync()
 	n.wantTree("App.exe/000000012/App.exe")
 	want := map[string]string{
 		"000Admin/0000000001.deleted": `"App.pdb\AB000001000000000000000000000000a","bin\App.pdb"` + "\r\n",
@@ -91,138 +58,119 @@ func TestUnpacked(t *testing.T) {
 			t.Errorf("%s = %q, want %q", name, text, want[name])
 		}
 	}
-	if _, err := share.Open(n.config(), n.deps()); err == nil || !strings.Contains(err.Error(), "version 2, expected 1") {
-		t.Errorf("a tree of cabinets in the same directory: %v, want an error", err)
+}
+
+// TestSpellings expects every ID under every pushed spelling of a name, because Samba looks into only one of the directories.
+func TestSpellings(t *testing.T) {
+	n := newUnpacked(t, 20) // hard links count once
+	s := n.start().settle()
+	s.push(packageAt(1), n.pack("public", "x"), pdb("Tool.pdb", 1)).push(packageAt(2), n.pack("second", "x"), pdb("Tool.pdb", 2)).settle()
+	s.push(packageAt(3), n.pack("private", "x"), pdb("tool.pdb", 1)).settle()
+	want := func(names ...string) {
+		t.Helper()
+		var paths []string
+		for _, name := range names {
+			paths = append(paths, plainAt(pdb(name, 1)), plainAt(pdb(name, 2)))
+			n.wantFile(plainAt(pdb(name, 2)), "second")
+		}
+		n.wantTree(paths...)
 	}
+	want("Tool.pdb", "tool.pdb")
+	n.wantFile(plainAt(pdb("Tool.pdb", 1)), "private")
+	n.wantFile(plainAt(pdb("tool.pdb", 1)), "private")
+	s.stop()
+
+	// An earlier version has written each file only under its own spelling.
+	os.RemoveAll(filepath.Join(n.dir, filepath.Dir(plainAt(pdb("tool.pdb", 2)))))
+	s = n.start().settle()
+	want("Tool.pdb", "tool.pdb")
+
+	s.change(packageAt(3), catalog.StatePurged).settle()
+	n.wantFile(plainAt(pdb("tool.pdb", 1)), "public")
+	s.Resync()
+	s.settle()
+	want("Tool.pdb")
 }
 
 // TestUnpackedBound: the files of the latest packages fit, whatever the order of their keys.
 func TestUnpackedBound(t *testing.T) {
-	n := newNode(t)
+	n := newUnpacked(t, 10_000)
+	var paths []string
 	for minute := range 20 {
-		n.publishPDB(minute, 1000, string(rune('a'+(minute*7)%20))+".pdb")
+		paths = append(paths, n.publishPDB(minute, 1000, string(rune('a'+(minute*7)%20))+".pdb"))
 	}
 	n.publishPDB(30, 100_000, "huge.pdb") // never fits, and drives out nothing
-	var want []string
-	for minute := 10; minute < 20; minute++ {
-		want = append(want, unpackedPath(string(rune('a'+(minute*7)%20))+".pdb", minute))
+	n.sync()
+	n.wantTree(paths[10:]...)
+	if n.sync() {
+		t.Error("a second pass changed the share")
 	}
-	for range 2 {
-		s := n.unpackedShare(10_000, nil)
-		st := n.run(s, onePass)
-		s.Close()
-		if got := n.tree(); len(got) < 9 || len(got) > 10 {
-			t.Errorf("%d files, want those of the latest nine or ten packages", len(got))
-		}
-		for _, path := range n.tree() {
-			if !strings.Contains(strings.Join(want, "\n"), path) {
-				t.Errorf("%s is there instead of a later one", path)
-			}
-		}
-		if st.Failed != 0 || len(st.Skipped) != 1 {
-			t.Errorf("stats %+v, want files without room and no failure", st)
-		}
+}
+
+// TestOlderFilesReturn expects that a deletion makes room for the files that were evicted.
+func TestOlderFilesReturn(t *testing.T) {
+	n := newUnpacked(t, 1500)
+	older, newer := n.publishPDB(1, 1000, "a.pdb"), n.publishPDB(2, 1000, "b.pdb")
+	s := n.start().settle()
+	n.wantTree(newer)
+	s.change(packageAt(2), catalog.StateTrashed).awaitFile(older, true)
+}
+
+// TestUnchangedLibrary expects that a file is as old as the latest package that contains it.
+func TestUnchangedLibrary(t *testing.T) {
+	n := newUnpacked(t, 3500)
+	library, d := pdb("engine.pdb", 0), n.pack("engine", "x")
+	s := n.start().settle()
+	var apps []string
+	for minute := range 6 {
+		n.publish(packageAt(minute), d, library)
+		apps = append(apps, n.publishPDB(minute, 1000, "app.pdb"))
+		s.Changed(packageAt(minute))
+		s.settle()
 	}
+	n.wantTree(apps[3], apps[4], apps[5], plainAt(library))
+
+	// Retention deletes the package that the file came from, while it could not be downloaded again.
+	n.lose(d)
+	s.change(packageAt(0), catalog.StateTrashed).settle().stop()
+	n.sync()
+	n.wantTree(apps[3], apps[4], apps[5], plainAt(library))
 }
 
 // TestUnpackedFullDisk: where the disk fills up for another reason the files make room, and come back.
 func TestUnpackedFullDisk(t *testing.T) {
-	n := newNode(t)
-	n.publishPDB(1, 1000, "a.pdb")
-	n.publishPDB(2, 1000, "b.pdb")
-	files := func() int {
-		found, _ := filepath.Glob(filepath.Join(n.dir, "*.pdb", "*", "*.pdb")) // the pattern is right
-		return len(found)
-	}
-	var full atomic.Bool
-	excess := func() int64 {
-		switch {
-		case !full.Load():
-			return -1 << 30
-		case files() > 1:
-			return 500
-		}
-		return -10 // no room for one more
-	}
-	s := n.unpackedShare(1<<20, excess)
-	n.run(s, onePass)
-	full.Store(true)
-	n.run(s, func(share.Stats) bool { return files() == 1 })
-	n.wantTree(unpackedPath("b.pdb", 2))
-	full.Store(false)
-	s.Close()
-	s = n.unpackedShare(1<<20, excess)
-	n.run(s, onePass)
-	n.wantTree(unpackedPath("a.pdb", 1), unpackedPath("b.pdb", 2))
+	n := newUnpacked(t, 1<<20)
+	older, newer := n.publishPDB(1, 1000, "a.pdb"), n.publishPDB(2, 1000, "b.pdb")
+	var disk atomic.Int64
+	disk.Store(10_000)
+	n.room = func() int64 { return disk.Load() - n.used() }
+	s := n.start().settle()
+	disk.Store(1500)
+	s.awaitFile(older, false)
+	s.settle()
+	n.wantTree(newer)
+	disk.Store(500)
+	s.awaitProblem("is missing b.pdb", "not enough disk space")
+	disk.Store(10_000)
+	s.await("both files", func(share.Status) bool { return n.exists(older) && n.exists(newer) })
+	s.settle()
 }
 
 // TestUnpackedSmallDisk: on a disk that is smaller than the bound, a new file removes no more old ones
 // than it needs room for, and none if it does not fit at all.
 func TestUnpackedSmallDisk(t *testing.T) {
-	n := newNode(t)
-	const disk = 10_000
-	excess := func() int64 {
-		used := int64(0)
-		found, _ := filepath.Glob(filepath.Join(n.dir, "*.pdb", "*", "*.pdb")) // the pattern is right
-		for _, name := range found {
-			if st, err := os.Stat(name); err == nil {
-				used += st.Size()
-			}
-		}
-		return used - disk
+	n := newUnpacked(t, 1<<30)
+	const disk = 10_500
+	n.room = func() int64 { return disk - n.used() }
+	s := n.start().settle()
+	var paths []string
+	for minute := range 15 {
+		paths = append(paths, n.publishPDB(minute, 1000, fmt.Sprintf("%c.pdb", 'a'+minute)))
+		s.Changed(packageAt(minute))
+		s.settle()
 	}
-	s := n.unpackedShare(1<<30, excess)
-	minute := 0
-	n.run(s, func(st share.Stats) bool { // each file goes in as it is published
-		if st.Passes == 0 || st.Copied < int64(minute) {
-			return false
-		}
-		if minute < 15 {
-			n.publishPDB(minute, 1000, string(rune('a'+minute))+".pdb")
-			s.Changed(packageAt(minute))
-			minute++
-			return false
-		}
-		return true
-	})
-	s.Close()
 	n.publishPDB(20, 2*disk, "huge.pdb")
-	s = n.unpackedShare(1<<30, excess)
-	n.run(s, onePass)
-	got := n.tree()
-	if last := unpackedPath("o.pdb", 14); len(got) < 9 || !slices.Contains(got, last) {
-		t.Errorf("%q, want the files of the latest nine or ten packages that fit, %s among them", got, last)
-	}
-}
-
-// The file of a purged package goes, although the next file for its key does not replace it.
-func TestPurgedFileIsNotReplaced(t *testing.T) {
-	for _, tt := range []struct {
-		what, name string
-		most       int64
-		reachable  bool
-	}{
-		{"another case", "app.pdb", 1 << 20, true},
-		{"unpacked, no copy", "App.pdb", 1 << 20, false},
-		{"packed, no copy", "App.pdb", 0, false},
-	} {
-		t.Run(tt.what, func(t *testing.T) {
-			n := newNode(t)
-			next := n.pack("public", tt.name)
-			n.publish(packageAt(1), next, pdb(tt.name, 1))
-			n.publish(packageAt(2), n.pack("secret", "App.pdb"), pdb("App.pdb", 1))
-			s := n.unpackedShare(tt.most, nil)
-			n.run(s, onePass)
-			s.Close()
-			var want []string
-			if tt.reachable {
-				want = []string{unpackedPath(tt.name, 1)}
-			} else {
-				os.Remove(n.Path(next))
-			}
-			n.become(packageAt(2), catalog.StatePurged)
-			n.run(n.unpackedShare(tt.most, nil), func(st share.Stats) bool { return st.Passes > 0 })
-			n.wantTree(want...)
-		})
-	}
+	s.Changed(packageAt(20))
+	s.awaitProblem("is missing huge.pdb")
+	n.wantTree(paths[5:]...)
 }

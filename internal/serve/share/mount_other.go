@@ -1,0 +1,5 @@
+//go:build !linux && !windows
+
+package share
+
+func isMountPoint(dir string) bool { return isDeviceRoot(dir) }

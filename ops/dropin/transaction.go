@@ -108,7 +108,10 @@ func (r *run) packagesOf(ctx context.Context, id string) ([]catalog.PackageID, e
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("transaction ID %s is not in the store", id)
+		return nil, r.notFound(ctx, id)
+	}
+	if err := r.checkShares(ctx, id, found); err != nil {
+		return nil, err
 	}
 	var ids []catalog.PackageID
 	lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run the command again with one of these options", len(found), id)}

@@ -108,6 +108,7 @@ func (w *workload) run(ctx, work context.Context, seed uint64) error {
 	start(lookers, 300*time.Millisecond, (*client).look)
 	start(fetchers, 400*time.Millisecond, (*client).readSomethingForeign)
 	start(crashers, 500*time.Millisecond, (*client).symbolicateSomething)
+	start(1, 2*time.Second, (*client).changeWindowsFiles)
 	if w.bucket != nil {
 		start(1, time.Second, func(c *client, _ context.Context) { c.disturbBucket(ctx) })
 		start(1, time.Second, func(*client, context.Context) {

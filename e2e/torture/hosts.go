@@ -124,7 +124,7 @@ func (c *crew) joinFlags(h *host) []string {
 	if key := filepath.Join(keyDir(c.dir), nodeauth.KeyFile); exists(key) {
 		flags = append(flags, "--cluster-key-file", key)
 	}
-	return append(append(flags, h.advertise()...), c.flags...)
+	return slices.Concat(flags, h.advertise(), h.shareFlags(), c.flags)
 }
 
 func exists(path string) bool {

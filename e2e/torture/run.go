@@ -100,7 +100,7 @@ func (c *crew) found(ctx context.Context, box *mailbox) error {
 	for i, h := range c.members() {
 		flags := c.joinFlags(h)
 		if i == 0 {
-			flags = slices.Concat([]string{"--new-cluster"}, h.advertise(), box.founderFlags(), c.flags)
+			flags = slices.Concat([]string{"--new-cluster"}, h.advertise(), box.founderFlags(), h.shareFlags(), c.flags)
 		}
 		h.SetFlags(flags...)
 		h.started = time.Now()
@@ -189,6 +189,7 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 			return err
 		}
 	}
+	a.checkShares(ctx, c.members())
 	if err := a.checkMail(ctx, box, 20*time.Second); err != nil {
 		return err
 	}

@@ -47,7 +47,9 @@ type config struct {
 	studioBase string // the build that the studio part compares with
 	scale      int    // percent of the full size of its files
 
-	pushes int // measured in each series of the nightly part
+	shareFiles int // on the larger file share of the share part
+
+	pushes int // measured in each series of the nightly and share parts
 	builds int // stored before the nightly part measures lookups
 
 	crashes string // a folder that keeps the crashes of the part stacks; empty: they are made for this run
@@ -68,7 +70,7 @@ var parts = []part{
 	{"serve", serve}, {"first", firstDownloads}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
-	{"nightly", nightly}, {"farm", farm}, {"studio", studio},
+	{"nightly", nightly}, {"farm", farm}, {"studio", studio}, {"share", shareLatency},
 }
 
 func partNames() (names []string) {
@@ -114,7 +116,8 @@ func main() {
 	flag.IntVar(&cfg.nights, "nights", 3650, "length of the history in the years part")
 	flag.StringVar(&cfg.keep, "history", "", "a directory in which the years part keeps its generated history, to use it again in the next run")
 	flag.Int64Var(&cfg.huge, "huge", 6<<30, "bytes of the file of the parts memory and bucket-memory")
-	flag.IntVar(&cfg.pushes, "pushes", 20, "number of pushes that the nightly part measures in each series")
+	flag.IntVar(&cfg.pushes, "pushes", 20, "number of pushes that the nightly and share parts measure in each series")
+	flag.IntVar(&cfg.shareFiles, "share-files", 50_000, "number of files on the larger file share of the share part")
 	flag.IntVar(&cfg.builds, "builds", 1000, "number of builds that the nightly part stores before it measures lookups")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

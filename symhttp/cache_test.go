@@ -77,8 +77,8 @@ func TestCache(t *testing.T) {
 		ask(t, addr, "GET", pdbPath, "Range: bytes=-1").want(t, 206, content[len(content)-1:], nil)
 		ask(t, addr, "HEAD", pdbPath).want(t, 200, nil, map[string]string{"Content-Length": first.Header.Get("Content-Length")})
 	}
-	if n := w.opened(); n != 3 { // for the part, for the whole, for the small one
-		t.Errorf("blobs opened %d times, want 3", n)
+	if n := w.opened(); n > 3 { // for the part, for the whole unless it came soon after, for the small one
+		t.Errorf("blobs opened %d times, want at most 3", n)
 	}
 	both := int64(len(content) + len(elf))
 	for range 3 {

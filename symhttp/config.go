@@ -18,6 +18,8 @@ const (
 	CallTimeout   = 30 * time.Second // for one request of a route, except for uploads, fetches and waits
 )
 
+const defaultStallTimeout = 24 * time.Hour
+
 // headerBytes bounds the head of a request, without the old checksums that package conns drops.
 const headerBytes = 16 << 10
 
@@ -58,9 +60,12 @@ type Config struct {
 	ReadTimeout time.Duration
 	// HandshakeTimeout limits the time from the first byte of a TLS client to the end of the handshake. Default 5 s.
 	HandshakeTimeout time.Duration
-	// ChunkTimeout limits how long a client may take for 64 KiB of an upload, and how long a download may stand still. A download from
-	// a file on this node may stand still for longer, by its size divided by MinRate. Default 30 s.
+	// ChunkTimeout limits how long a client may take for 64 KiB of an upload, and how long a response for a peer or a backup may stand
+	// still. One from a file on this node may stand still for longer, by its size divided by MinRate. Default 30 s.
 	ChunkTimeout time.Duration
+	// StallTimeout limits how long the client of a symbol file may read nothing, unless MaxConns are open. It is long, because a
+	// suspended debugger may corrupt its cache if it is cut off. Default 24 h; 0 means the default.
+	StallTimeout time.Duration
 	// IdleTimeout is how long a connection may wait for its next request, unless
 	// MaxConns are open. It is longer than clients keep an idle one, so that they are
 	// not cut while they begin the next. Default 2 min.
@@ -68,7 +73,7 @@ type Config struct {
 	// WriteTimeout limits how long a client may take to receive an answer without a file. For answers over 64 KiB, the time that
 	// they take at MinRate is added. Default 30 s.
 	WriteTimeout time.Duration
-	// MinRate is the slowest download served to its end, in bytes per second.
+	// MinRate is the lowest rate at which a client may read a response other than a symbol file, in bytes per second.
 	// Default 64 KiB/s.
 	MinRate int64
 	// ReachTimeout is how long a known key is retried while its bytes cannot be
@@ -96,6 +101,7 @@ func DefaultConfig(node string) Config {
 		MaxUploads:   64,
 		ReadTimeout:  30 * time.Second,
 		ChunkTimeout: 30 * time.Second,
+		StallTimeout: defaultStallTimeout,
 		IdleTimeout:  2 * time.Minute,
 		WriteTimeout: 30 * time.Second,
 		MinRate:      64 << 10,
@@ -141,6 +147,9 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("%s is %v, but must be positive", d.name, d.got))
 		}
 	}
+	if c.StallTimeout < 0 {
+		errs = append(errs, fmt.Errorf("stall timeout is %v, but must not be negative", c.StallTimeout))
+	}
 	if c.NoticeTime < 0 {
 		errs = append(errs, fmt.Errorf("notice time is %v, but must not be negative", c.NoticeTime))
 	}
@@ -150,5 +159,5 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Pace returns how fast a client has to download.
+// Pace returns how fast a client has to read a response other than a symbol file.
 func (c Config) Pace() deliver.Pace { return deliver.Pace{Stall: c.ChunkTimeout, MinRate: c.MinRate} }

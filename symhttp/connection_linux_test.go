@@ -207,10 +207,9 @@ func TestSlowReaderInStop(t *testing.T) {
 func TestGoneReader(t *testing.T) {
 	simulateAndRepeat(t, func(t *testing.T) {
 		cfg := testConfig()
-		cfg.ChunkTimeout = 500 * time.Millisecond
-		cfg.MinRate = 1 << 20
+		cfg.StallTimeout = 500 * time.Millisecond
 		f, c := stalled(t, cfg, pdbCab)
-		time.Sleep(3 * cfg.ChunkTimeout)
+		time.Sleep(3 * cfg.StallTimeout)
 		wantCut(t, c, f.cabinet)
 	})
 }
@@ -219,17 +218,17 @@ func TestGoneReader(t *testing.T) {
 func TestGoneReaderOfMemory(t *testing.T) {
 	simulateAndRepeat(t, func(t *testing.T) {
 		cfg := testConfig()
-		cfg.WriteTimeout = 500 * time.Millisecond
+		cfg.StallTimeout = 500 * time.Millisecond
 		f, c := stalled(t, cfg, dbgPath)
 		if isSimulated(t) { // the connection has room for some answers, so the server waits in the answer after them
 			fitting := memnet.BufferSize / len(f.small)
 			c.send(t, strings.Repeat(request("GET", dbgPath), fitting))
-			time.Sleep(2 * cfg.WriteTimeout)
+			time.Sleep(3 * cfg.StallTimeout)
 			for range fitting {
 				must(c.receive("GET")).want(t, 200, f.small, nil)
 			}
 		} else {
-			time.Sleep(2 * cfg.WriteTimeout)
+			time.Sleep(3 * cfg.StallTimeout)
 		}
 		wantCut(t, c, f.small)
 	})

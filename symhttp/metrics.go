@@ -7,15 +7,17 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp/gate"
 )
 
-// metrics counts uploads and the requests of routes. Label sets are small and fixed.
+// metrics counts uploads, broken downloads and the requests of routes. Label sets are small and fixed.
 type metrics struct {
 	uploads     prometheus.Gauge
 	uploadTotal prometheus.Counter
 	uploadBytes prometheus.Counter
 	calls       *prometheus.CounterVec
+	broken      *prometheus.CounterVec
 }
 
 func newMetrics() *metrics {
@@ -25,11 +27,18 @@ func newMetrics() *metrics {
 		uploadBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_upload_bytes_total", Help: "Upload bytes received, before any decompression."}),
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "symkeep_http_calls_total", Help: "Requests to /api/v1 by method and status."}, []string{"method", "status"}),
+		broken: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "symkeep_http_broken_downloads_total",
+			Help: "Downloads that were not finished, by cause: client, stalled, connections, replica, memory, purge or shutdown.",
+		}, []string{"cause"}),
 	}
 }
 
 func (m *metrics) register(reg *prometheus.Registry) {
-	reg.MustRegister(m.uploads, m.uploadTotal, m.uploadBytes, m.calls)
+	reg.MustRegister(m.uploads, m.uploadTotal, m.uploadBytes, m.calls, m.broken)
+	for _, cause := range deliver.Causes {
+		m.broken.WithLabelValues(string(cause)) // rate() misses the first increase of a new series
+	}
 }
 
 // call counts one request for a group.

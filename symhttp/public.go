@@ -16,6 +16,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
 	"symkeep/internal/api"
+	"symkeep/internal/serve/deliver"
 	"symkeep/internal/serve/requestlog"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/symhttp/gate"
@@ -83,7 +84,14 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 		s.public.pages = p.Pages(api.NewInsideClient(insideTransport{s}))
 	}
 	s.handle(s.route)
-	s.conns.Public(cfg.Certificate, quietlog.Omit(p.Log))
+	quiet := quietlog.Omit(p.Log)
+	s.conns.Public(cfg.Certificate, quiet)
+	s.conns.OnBrokenDownload(func(cause deliver.Cause, client netip.Addr) {
+		s.metrics.broken.WithLabelValues(string(cause)).Inc()
+		if cause != deliver.CauseClient {
+			quiet.Warn("download aborted", "cause", string(cause), "client", client)
+		}
+	})
 	s.conns.OnRefusal(func(client netip.Addr) {
 		if p.Refusals.Watching() {
 			p.Refusals.Add(client, api.DebuggerRequest{Time: time.Now().UTC(), Node: cfg.Node, RefusedCertificate: true})

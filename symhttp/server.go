@@ -92,7 +92,10 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	if log == nil || self == nil {
 		return nil, errors.New("http server: a logger and a node are required")
 	}
-	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout, Pace: cfg.Pace()})}
+	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{
+		MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout,
+		Stall: cmp.Or(cfg.StallTimeout, defaultStallTimeout), Pace: cfg.Pace(),
+	})}
 	s.uploads, s.metrics = newUploadSlots(cfg), newMetrics()
 	s.base, s.cutBase = context.WithCancel(context.Background())
 	s.waits, s.endWaits = context.WithCancel(s.base)

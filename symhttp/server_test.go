@@ -384,8 +384,7 @@ func TestDrainTimeout(t *testing.T) {
 	})
 }
 
-// TestStalledClientsBlockNobody lets more clients stall than the memory has blocks. They are disconnected long before the time for
-// all of their answers is over.
+// TestStalledClientsBlockNobody lets more clients stall than the memory has blocks. They are disconnected after StallTimeout.
 func TestStalledClientsBlockNobody(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -393,7 +392,7 @@ func TestStalledClientsBlockNobody(t *testing.T) {
 		w.add(t, "foo.pdb", content, pdbKey)
 		cfg := testConfig()
 		cfg.StreamBytes, cfg.ReachTimeout = 16<<20, 100*time.Millisecond
-		cfg.WriteTimeout, cfg.ChunkTimeout, cfg.MinRate = time.Hour, 300*time.Millisecond, 1<<20
+		cfg.StallTimeout = time.Second
 		addr := start(t, cfg, w.public(t))
 		var stalled []*conn
 		for i := range 18 {

@@ -50,6 +50,8 @@ type (
 
 // public has the parts of a public server that tests replace. The world is all other parts.
 type public struct {
+	mounted func(*debugger.Handler) // may be nil
+
 	symhttp.Public
 	debugger.Config
 	world *world
@@ -77,6 +79,9 @@ func newPublic(cfg symhttp.Config, p public) (*symhttp.Server, error) {
 	served, err := debugger.Mount(s, p.Config)
 	if err != nil {
 		return nil, err
+	}
+	if p.mounted != nil {
+		p.mounted(served)
 	}
 	w := p.world
 	groups := []symhttp.Group{

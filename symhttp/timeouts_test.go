@@ -165,7 +165,7 @@ func TestGoneReaderOfHeads(t *testing.T) {
 			w.add(t, "foo.pdb", noise(1<<20, 1), pdbKey)
 			ln, dial := narrow(t)
 			cfg := writeLimit(t, limit)
-			cfg.ChunkTimeout, cfg.MinRate = limit, 8<<20
+			cfg.StallTimeout = limit
 			c := dial(startAt(t, cfg, w.public(t), ln))
 			text, begun := []byte(pipelined(method, pdbPath)), time.Now()
 			var err error

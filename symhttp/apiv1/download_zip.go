@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 
 	"golang.org/x/sync/semaphore"
@@ -23,6 +24,7 @@ import (
 	"symkeep/internal/files/exported"
 	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
+	"symkeep/symhttp/conns"
 	"symkeep/symhttp/openapi"
 )
 
@@ -31,6 +33,9 @@ const (
 	zipFileBudget = 2 * api.MaxZipFiles // files in all running downloads together
 	minZipCost    = zipFileBudget / 32  // limits the number of small downloads, which also need buffers
 )
+
+// zipPace allows long pauses, but not as long as for single files, because a stalled download keeps its share of zipFileBudget.
+var zipPace = deliver.Pace{Stall: 15 * time.Minute, MinRate: 1 << 10}
 
 // A zipEntryWriter copies stored files into an archive. *debugger.Handler implements it.
 type zipEntryWriter interface {
@@ -94,8 +99,10 @@ func (h zipDownloads) send(rq *symhttp.Request) error {
 
 	streamCtx := rq.Context() // without the deadline of ctx
 	contents := exported.New(p, files)
-	write := func(w io.Writer) error { return h.writeArchive(streamCtx, w, contents) }
-	rq.SetBodyStream(&zipBody{write: write, release: release, id: id, server: rq.Server, conn: rq.Conn()}, -1)
+	conn := rq.Conn()
+	write := func(w io.Writer) error { return h.writeArchive(streamCtx, w, conn, contents) }
+	rq.SetBodyStream(&zipBody{write: write, release: release, id: id, server: rq.Server, conn: conn}, -1)
+	conns.BeginDownload(rq.RequestCtx, conns.EndWithReset)
 	return nil
 }
 
@@ -138,18 +145,22 @@ func zipName(p catalog.Package) string {
 
 // writeArchive writes the list of contents, followed by the files. After an error it deliberately omits the central directory,
 // so that zip tools reject the partial archive.
-func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, contents exported.Contents) error {
+func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, conn net.Conn, contents exported.Contents) error {
 	list, err := json.MarshalIndent(contents, "", "  ")
 	if err != nil {
 		return err
 	}
 	archive := deliver.NewZipWriter(w, contents.Built)
+	archive.Conn = conn
 	if err := archive.Add(exported.ContentsName, list); err != nil {
 		return err
 	}
 	for _, f := range contents.Files {
 		if _, err := goodPackage(ctx, h.node, contents.Package); err != nil { // it may be deleted or purged during the download
-			return err
+			if errors.Is(err, catalog.ErrUnavailable) {
+				return err
+			}
+			return fmt.Errorf("%w: %w", deliver.ErrPurged, err)
 		}
 		if f.Size == 0 { // an empty file has no blob
 			err = archive.Add(f.Local, nil)
@@ -180,14 +191,12 @@ func (*zipBody) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // WriteTo resets the connection after an error, because some clients and proxies treat a normal close as a complete response.
 func (b *zipBody) WriteTo(w io.Writer) (int64, error) {
-	err := b.write(b.server.Config().Pace().Writer(w, b.conn))
+	err := b.write(zipPace.Writer(w, b.conn))
 	if err == nil {
 		return 0, nil
 	}
 	b.server.Log().Warn("zip download aborted", "package", string(b.id), "err", err)
-	if c, ok := b.conn.(interface{ BreakOff() }); ok {
-		c.BreakOff()
-	}
+	deliver.BreakOff(b.conn, err)
 	return 0, err
 }
 

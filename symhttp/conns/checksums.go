@@ -29,7 +29,7 @@ func (c *Conn) readLongHead(p []byte, n int) (int, error) {
 	c.enter(reading)
 	n, err := completeHead(c.read, p, n)
 	if err != nil && !errors.Is(err, io.EOF) {
-		c.abort() // debuggers would remember a status or an orderly end as a miss
+		c.broken.Store(true) // debuggers would remember a status or an orderly end as a miss
 		return 0, io.EOF
 	}
 	return n, err

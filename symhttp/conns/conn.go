@@ -10,27 +10,35 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+
+	"symkeep/internal/serve/deliver"
 )
 
 // A Conn is a connection that the server has accepted. If there are TLS settings and the client's first byte begins a TLS
 // handshake, the connection is encrypted from then on.
 //
 // Only Close ends the connection in order. If the process dies, the kernel sends a RST. After a FIN, SymSrv would cache the part of a
-// file that it has received as the whole file.
+// file that it has received as the whole file. The exception is a download with EndInOrder.
 type Conn struct {
 	net.Conn
 	server *Conns
 	client netip.Addr               // without a zone; see ClientAddr
 	begun  bool                     // the first bytes have been read
 	secure atomic.Pointer[tlsLayer] // nil: the connection is plain
-	broken atomic.Bool              // Close sends a RST
+	broken atomic.Bool              // Close sends a RST, unless orderly is set
 	asked  bool                     // the client has sent a whole request
 
 	fresh *list.Element // see freshConns, which guards both
 	from  netip.Prefix
 
-	entered  atomic.Int64 // the moment at which the present phase began
-	expiring sync.Mutex   // held while expire sets a deadline
+	download   download
+	downloaded atomic.Bool // some response on the connection was a download
+	orderly    atomic.Bool // the client may be receiving a body with EndInOrder
+
+	entered atomic.Int64 // the moment at which the present phase began
+
+	mu    sync.Mutex    // held while expire or Abort sets a deadline
+	cause deliver.Cause // see Abort
 }
 
 // ClientAddr returns the address of the client or proxy at the other end of a connection. It is not valid if the connection is not TCP.
@@ -85,16 +93,23 @@ func (c *Conn) read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// Write implements net.Conn. If it fails, the next Close is a RST: fasthttp also writes the last bytes of an
+// Write implements net.Conn. If it fails, the connection is aborted: fasthttp also writes the last bytes of an
 // answer, after its body has ended.
-func (c *Conn) Write(p []byte) (n int, err error) {
+func (c *Conn) Write(p []byte) (int, error) {
+	if c.download.active {
+		return c.writeDownload(p)
+	}
+	return c.write(p)
+}
+
+func (c *Conn) write(p []byte) (n int, err error) {
 	if l := c.secure.Load(); l != nil {
 		n, err = l.Write(p)
 	} else {
 		n, err = c.Conn.Write(p)
 	}
 	if err != nil {
-		c.abort()
+		c.failWrite(err)
 	}
 	return n, err
 }
@@ -109,27 +124,30 @@ func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 
 // Close implements net.Conn.
 func (c *Conn) Close() error {
-	if c.broken.Load() {
+	if c.broken.Load() && !c.orderly.Load() {
 		return tcpOf(c.Conn).Close()
 	}
 	c.setLinger(lingerDefault) // the kernel may still have bytes for a slow client
 	if l := c.secure.Load(); l != nil {
-		return l.Close()
+		if c.orderly.Load() {
+			c.allowBacklog()
+		}
+		l.closeNotify()
 	}
-	return c.Conn.Close()
+	if c.server.closeLater(c) {
+		return nil
+	}
+	return tcpOf(c.Conn).Close()
 }
 
-// BreakOff makes the next Close a RST, after an alert if there is TLS. Only the goroutine
+// BreakOff makes the next Close a RST, after an alert if there is TLS, unless a body with EndInOrder has begun. Only the goroutine
 // that serves the connection may call it.
 func (c *Conn) BreakOff() {
-	if l := c.secure.Load(); l != nil {
+	if l := c.secure.Load(); l != nil && !c.orderly.Load() {
 		l.alert()
 	}
-	c.abort()
+	c.broken.Store(true)
 }
-
-// abort makes the next Close a RST. It does not end TLS in order, because elfutils remembers that as a miss.
-func (c *Conn) abort() { c.broken.Store(true) }
 
 // Values of SO_LINGER, as net.TCPConn.SetLinger takes them.
 const (
@@ -154,8 +172,8 @@ func tcpOf(conn net.Conn) net.Conn {
 	}
 }
 
-// reset ends the connection with a RST.
+// reset ends a connection with a RST, unless a body with EndInOrder has begun.
 func (c *Conn) reset() {
-	c.abort()
-	c.Close()
+	c.broken.Store(true)
+	tcpOf(c.Conn).Close()
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
-	"math"
 	"net"
 	"net/netip"
 	"sync"
@@ -22,11 +21,12 @@ type Config struct {
 	MaxOpen           int           // connections at the same time
 	Read, Write, Idle time.Duration // ReadTimeout, WriteTimeout and IdleTimeout of symhttp.Config
 	Handshake         time.Duration // HandshakeTimeout of symhttp.Config
+	Stall             time.Duration // StallTimeout of symhttp.Config
 	Pace              deliver.Pace  // for long answers
 }
 
-// Conns are the open connections of one server. If there are MaxOpen, the server stops accepting, and new connections wait in
-// the queue of the kernel.
+// Conns are the open connections of one server. If there are MaxOpen, a new one waits until an idle connection or a stalled
+// download has been closed, and further ones wait in the queue of the kernel.
 type Conns struct {
 	cfg     Config
 	slots   chan struct{}
@@ -35,14 +35,16 @@ type Conns struct {
 	tls     *tls.Config // nil: only plain HTTP
 	fresh   *freshConns // nil: no limit per address
 
-	refused func(netip.Addr) // see OnRefusal
+	refused        func(netip.Addr)                // see OnRefusal
+	brokenDownload func(deliver.Cause, netip.Addr) // see OnBrokenDownload
 
 	tick  time.Duration
 	ticks atomic.Int64 // that Watch has counted
 
-	mu   sync.Mutex
-	open map[*Conn]struct{}
-	none sync.Cond // broadcast when open is empty
+	mu      sync.Mutex
+	open    map[*Conn]struct{}
+	closing map[*Conn]struct{} // see closeLater
+	none    sync.Cond          // broadcast when open is empty
 }
 
 // New returns the connections of a new server.
@@ -52,8 +54,9 @@ func New(cfg Config) *Conns {
 		slots:   make(chan struct{}, cfg.MaxOpen),
 		stopped: make(chan struct{}),
 		// A phase may last two ticks longer than its limit.
-		tick: max(time.Millisecond, min(250*time.Millisecond, min(cfg.Read, cfg.Write, cfg.Idle)/8)),
-		open: map[*Conn]struct{}{},
+		tick:    max(time.Millisecond, min(250*time.Millisecond, min(cfg.Read, cfg.Write, cfg.Idle)/8)),
+		open:    map[*Conn]struct{}{},
+		closing: map[*Conn]struct{}{},
 	}
 	c.none.L = &c.mu
 	return c
@@ -75,13 +78,16 @@ func (c *Conns) Changed(conn net.Conn, state fasthttp.ConnState) {
 		c.add(client)
 		c.fresh.add(client)
 	case fasthttp.StateClosed, fasthttp.StateHijacked:
+		c.reportBroken(client)
 		if c.remove(client) {
 			c.release()
 		}
 		c.fresh.remove(client)
 	case fasthttp.StateActive:
+		client.beforeRequest()
 		client.enter(reading)
 	case fasthttp.StateIdle:
+		client.download = download{}
 		client.enter(idle)
 	}
 }
@@ -92,49 +98,13 @@ func (c *Conns) add(conn *Conn) {
 	c.open[conn] = struct{}{}
 }
 
-// idleLeast is how long a connection stays open between two requests even if others wait.
-const idleLeast = time.Second
-
-// admit waits until one more connection is allowed. It returns false if the server stops. If there are too many connections, it
-// closes the connection that has been idle for the longest time.
-func (c *Conns) admit() bool {
-	for {
-		select {
-		case c.slots <- struct{}{}:
-			return true
-		default:
-			c.makeRoom()
-		}
-		select {
-		case c.slots <- struct{}{}:
-			return true
-		case <-c.stopped:
-			return false
-		case <-time.After(250 * time.Millisecond):
-		}
-	}
-}
-
-// makeRoom closes the connection that has been idle for the longest time.
-func (c *Conns) makeRoom() {
-	var longest *Conn
-	since := moment(math.MaxInt64)
-	for _, conn := range c.list() {
-		if m := moment(conn.entered.Load()); m < since && (m.phase() == connected || m.phase() == idle) {
-			longest, since = conn, m
-		}
-	}
-	if longest != nil && c.age(since) >= idleLeast {
-		longest.expire(since)
-	}
-}
-
-// release allows another connection.
-func (c *Conns) release() { <-c.slots }
-
 func (c *Conns) remove(conn *Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.removeLocked(conn)
+}
+
+func (c *Conns) removeLocked(conn *Conn) bool {
 	if _, ok := c.open[conn]; !ok {
 		return false
 	}
@@ -155,10 +125,25 @@ func (c *Conns) Count() int {
 // Stop makes a waiting Accept return.
 func (c *Conns) Stop() { c.once.Do(func() { close(c.stopped) }) }
 
-// CloseAll resets every open connection, and waits until their handlers have returned.
+func (c *Conns) isStopped() bool {
+	select {
+	case <-c.stopped:
+		return true
+	default:
+		return false
+	}
+}
+
+// CloseAll aborts every open connection, and waits until their handlers have returned. The caller has called Stop.
 func (c *Conns) CloseAll() {
 	for _, conn := range c.list() {
-		conn.reset()
+		conn.Abort(deliver.CauseShutdown)
+		if !conn.orderly.Load() { // otherwise its own goroutine has to end TLS
+			conn.reset()
+		}
+	}
+	for _, conn := range c.listClosing() {
+		c.closeNow(conn)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -178,7 +163,7 @@ func (c *Conns) list() []*Conn {
 	return all
 }
 
-// Limit returns ln with an Accept that first waits until one more connection is allowed.
+// Limit returns ln with an Accept that also waits until one more connection is allowed.
 func (c *Conns) Limit(ln net.Listener) net.Listener {
 	speedUpLoopback(ln)
 	return &limitedListener{ln, c}
@@ -192,22 +177,27 @@ type limitedListener struct {
 // Accept implements net.Listener and returns a *Conn. After temporary errors, such as too many open files, it tries again, because
 // fasthttp would stop serving.
 func (l *limitedListener) Accept() (net.Conn, error) {
-	if !l.conns.admit() {
-		return nil, net.ErrClosed
-	}
 	for {
 		conn, err := l.Listener.Accept()
 		if err == nil {
-			speedUpLocal(conn)
-			c := &Conn{Conn: conn, server: l.conns, client: ClientAddr(conn)}
-			c.setLinger(lingerNone)
-			return c, nil
+			return l.admit(conn)
 		}
 		if !isTemporary(err) || !l.pause() {
-			l.conns.release()
 			return nil, err
 		}
 	}
+}
+
+// admit comes after the kernel's accept, so that no connection is closed to make room unless a client is waiting.
+func (l *limitedListener) admit(conn net.Conn) (net.Conn, error) {
+	c := &Conn{Conn: conn, server: l.conns, client: ClientAddr(conn)}
+	c.setLinger(lingerNone)
+	if !l.conns.admit() {
+		c.reset()
+		return nil, net.ErrClosed
+	}
+	speedUpLocal(conn)
+	return c, nil
 }
 
 // isTemporary reports whether Accept may succeed after err. On Linux, Accept also returns errors of single connections and of the

@@ -1,3 +1,3 @@
-// Package conns holds the connections that a server has accepted: HTTP and HTTPS on one port, how many there are, and how long
-// they wait for slow clients.
+// Package conns holds the connections that a server has accepted: HTTP and HTTPS on one port, how many there are, how long
+// they wait for slow clients, and how they end if a response cannot be finished.
 package conns

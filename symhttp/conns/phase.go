@@ -12,12 +12,13 @@ import (
 type phase int64
 
 const (
-	connected phase = iota // the client has sent nothing yet
-	idle                   // the last answer was sent, and the next request has not begun
-	reading                // the client sends the head of a request
-	handling               // the handler runs, or a file is sent. The connection has its own deadlines, and Watch ignores it
-	sending                // the client receives a short answer
-	expired                // the connection was in a phase for too long
+	connected    phase = iota // the client has sent nothing yet
+	idle                      // the last answer was sent, and the next request has not begun
+	reading                   // the client sends the head of a request
+	handling                  // the handler runs, or a file is sent. The connection has its own deadlines, and Watch ignores it
+	sending                   // the client receives a short answer
+	awaitingRoom              // a download waits until its client accepts more bytes
+	expired                   // the connection was in a phase for too long
 	phases
 )
 
@@ -31,17 +32,19 @@ func (m moment) tick() int64  { return int64(m / moment(phases)) }
 func (c *Conn) enter(p phase) {
 	last := moment(c.entered.Swap(c.server.ticks.Load()*int64(phases) + int64(p)))
 	if last.phase() == expired { // the client was just in time: remove the deadline that expire set
-		c.expiring.Lock()
-		c.Conn.SetDeadline(time.Time{}) // fails only if the connection is closed
-		c.expiring.Unlock()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.cause == "" {
+			c.Conn.SetDeadline(time.Time{}) // fails only if the connection is closed
+		}
 	}
 }
 
 // expire ends a connection that is in the same phase since m: the read or write that waits for the client fails. An idle connection
-// then ends in order, and all others end in a RST. Otherwise debuggers would remember a miss for a file that they did not get.
+// then ends in order, and all others are aborted. Otherwise debuggers would remember a miss for a file that they did not get.
 func (c *Conn) expire(m moment) {
-	c.expiring.Lock()
-	defer c.expiring.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.entered.CompareAndSwap(int64(m), int64(expired)) {
 		c.Conn.SetDeadline(time.Now()) // fails only if the connection is closed
 	}
@@ -50,7 +53,7 @@ func (c *Conn) expire(m moment) {
 // Watch enforces the time limits of phases until ctx ends. It counts ticks instead of reading the clock. So the time in which this
 // process was suspended does not count.
 func (c *Conns) Watch(ctx context.Context) error {
-	limits := [phases]time.Duration{connected: c.cfg.Read, idle: c.cfg.Idle, reading: c.cfg.Read, sending: c.cfg.Write}
+	limits := [phases]time.Duration{connected: c.cfg.Read, idle: c.cfg.Idle, reading: c.cfg.Read, sending: c.cfg.Write, awaitingRoom: c.cfg.Stall}
 	ticker := time.NewTicker(c.tick)
 	defer ticker.Stop()
 	for {
@@ -60,6 +63,7 @@ func (c *Conns) Watch(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		c.ticks.Add(1)
+		c.finishClosing()
 		for _, conn := range c.list() {
 			m := moment(conn.entered.Load())
 			if limit := limits[m.phase()]; limit > 0 && c.age(m) >= limit {
@@ -103,11 +107,14 @@ func (c *Conns) BeforeContinue(rc *fasthttp.RequestCtx) (done func()) {
 // shortAnswer is the largest answer for which the limit of the phase sending is long enough.
 const shortAnswer = 64 << 10
 
-// AfterHandler is called after the handler, before the answer is sent. For long answers it sets a deadline. If the answer is a file,
-// its body has to extend the deadline.
+// AfterHandler is called after the handler, before the answer is sent. For long answers it sets a deadline, except for downloads of
+// known length. If the answer is a stream, its body has to extend the deadline.
 func (c *Conns) AfterHandler(rc *fasthttp.RequestCtx) {
 	conn, ok := rc.Conn().(*Conn)
 	if !ok {
+		return
+	}
+	if conn.download.active && rc.Response.Header.ContentLength() >= 0 {
 		return
 	}
 	n, isFile := int64(0), rc.Response.IsBodyStream()

@@ -1,8 +1,10 @@
 package conns
 
 import (
+	"math"
 	"net"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -50,11 +52,61 @@ func (c *Conn) FillPackets() (end func()) {
 	return func() { cork(0) }
 }
 
-// setOption sets an option that only makes a connection faster.
+// setOption sets or reads an option without which a connection also works.
 func setOption(t syscall.Conn, set func(fd int) error) {
 	raw, err := t.SyscallConn()
 	if err != nil {
 		return // it is closed
 	}
 	_ = raw.Control(func(fd uintptr) { _ = set(int(fd)) }) // it works without, too
+}
+
+// backlogAge reports whether the kernel has unsent bytes of a download, and how long ago it last sent any.
+func (c *Conn) backlogAge() (age time.Duration, hasBacklog bool) {
+	t, ok := tcpOf(c.Conn).(*net.TCPConn)
+	if !ok || !c.downloaded.Load() {
+		return 0, false
+	}
+	setOption(t, func(fd int) error {
+		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err == nil && info.State != unix.BPF_TCP_CLOSE && info.Notsent_bytes > 0 {
+			age, hasBacklog = time.Duration(info.Last_data_sent)*time.Millisecond, true
+		}
+		return err
+	})
+	return age, hasBacklog
+}
+
+// To end TLS in order, the server must add the rest of a record and close_notify to the socket, even if the client is stalled. So it
+// keeps the unsent bytes well below the size to which any process may enlarge the socket's buffer.
+const (
+	limitedBacklog = 128 << 10
+	largestBuffer  = 416 << 10 // twice the default of net.core.wmem_max
+)
+
+// limitBacklog makes writes wait while limitedBacklog bytes are unsent.
+func (c *Conn) limitBacklog() {
+	if t, ok := tcpOf(c.Conn).(*net.TCPConn); ok {
+		setOption(t, func(fd int) error {
+			return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, limitedBacklog)
+		})
+	}
+}
+
+// allowBacklog makes room for the last bytes after limitBacklog.
+func (c *Conn) allowBacklog() {
+	t, ok := tcpOf(c.Conn).(*net.TCPConn)
+	if !ok {
+		return
+	}
+	setOption(t, func(fd int) error {
+		return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, math.MaxInt32)
+	})
+	setOption(t, func(fd int) error {
+		size, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF)
+		if err != nil || size >= largestBuffer {
+			return err
+		}
+		return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, largestBuffer/2) // the kernel doubles it
+	})
 }

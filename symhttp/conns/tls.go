@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -16,6 +17,8 @@ const (
 	recordHandshake = 0x16
 	// alertTimeout limits how long the server tries to send an alert before it closes a connection.
 	alertTimeout = 100 * time.Millisecond
+	// closeTimeout does the same for close_notify and the records before it.
+	closeTimeout = 2 * time.Second
 )
 
 // serverTLS returns the TLS settings of a server. If certificate is nil, handshakes fail with an alert. All records have the full
@@ -61,11 +64,26 @@ func (l *tlsLayer) alert() {
 	}
 }
 
-// Write implements net.Conn.
-func (l *tlsLayer) Write(p []byte) (int, error) {
+// closeNotify ends TLS in order. It first finishes the records that a failed write has left.
+func (l *tlsLayer) closeNotify() {
 	l.out.hold()
-	n, err := l.Conn.Write(p)
-	return n, cmp.Or(err, l.out.flush())
+	if l.CloseWrite() == nil && l.SetWriteDeadline(time.Now().Add(closeTimeout)) == nil {
+		_ = l.out.flush() // the connection is closed anyway
+	}
+}
+
+// Write implements net.Conn. It encrypts only as much at a time as the recordConn can store. So crypto/tls never sees a failed write,
+// after which it could not continue with close_notify.
+func (l *tlsLayer) Write(p []byte) (sent int, err error) {
+	for part := range slices.Chunk(p, fileBytes) {
+		l.out.hold()
+		n, err := l.Conn.Write(part)
+		if err := cmp.Or(err, l.out.flush()); err != nil {
+			return sent, err
+		}
+		sent += n
+	}
+	return sent, nil
 }
 
 // fileBytes is how much of a file is encrypted at a time.
@@ -143,7 +161,7 @@ func (c *recordConn) hold() {
 func (c *recordConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.n+len(p) > recordsMost {
+	if !c.holding || c.n+len(p) > recordsMost {
 		if err := c.send(); err != nil {
 			return 0, err
 		}
@@ -165,13 +183,16 @@ func (c *recordConn) flush() error {
 	return c.send()
 }
 
-// send sends the stored records. The caller holds c.mu.
+// send sends the stored records, and keeps those that it could not send. The caller holds c.mu.
 func (c *recordConn) send() error {
 	if c.buf == nil {
 		return nil
 	}
-	_, err := c.Conn.Write(c.buf[:c.n])
+	if sent, err := c.Conn.Write(c.buf[:c.n]); err != nil {
+		c.n = copy(c.buf[:], c.buf[sent:c.n])
+		return err
+	}
 	recordBuffers.Put(c.buf)
 	c.buf, c.n = nil, 0
-	return err
+	return nil
 }

@@ -7,7 +7,7 @@
 // there are the statuses 302, 405, 406, 412 and 416, if the request asks for them. Other statuses are not allowed, because some
 // clients remember a 401, 429 or 5xx like a miss, or stop asking this server. They repeat a request after a reset. Only a debugger
 // that needs a token and does not remember a 401 gets this status: see access.go. If an upstream is still sending the file, the answer
-// depends on the client: see foreign_wait.go.
+// depends on the client: see foreign_wait.go. So does the end of a response that cannot be finished: see endingFor.
 //
 // All types are safe for concurrent use.
 package debugger
@@ -102,7 +102,7 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 		return nil, err
 	}
 	limits := s.Config()
-	sending := deliver.Config{Pace: limits.Pace(), ReachTimeout: limits.ReachTimeout, StreamBytes: limits.StreamBytes}
+	sending := deliver.Config{ReachTimeout: limits.ReachTimeout, StreamBytes: limits.StreamBytes}
 	store := deliver.New(s.Context(), sending, cfg.Blobs, cfg.Cache)
 	d := &Handler{
 		cfg: cfg, server: s, base: s.Context(), gate: s.Gate(), proxies: limits.Proxies, reachTimeout: limits.ReachTimeout, quiet: quietlog.Omit(s.Log()),
@@ -111,7 +111,7 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 		resolved:  newResolved(),
 		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Total Content-Length of the files sent to debuggers, in bytes."}),
 	}
-	s.MountDebuggers(d, &d.counts, d.sentBytes)
+	s.MountDebuggers(d, &d.counts, d.sentBytes, deliveryMetrics{store, cfg.Cache})
 	return d, nil
 }
 

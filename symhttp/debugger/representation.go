@@ -1,6 +1,7 @@
 package debugger
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
+	"symkeep/symhttp/conns"
 )
 
 // A representation is an answer with the file that it is made from.
@@ -43,7 +45,7 @@ func (d *Handler) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r representat
 	modified := r.modified(l)
 	part, status := r.choose(rc, modified)
 	send := rc.IsGet() && status < 300
-	var b *deliver.Body
+	var b *deliver.Download
 	if send && r.Data == nil {
 		var err error
 		if b, err = r.Body(until, part, rc.Conn()); err != nil {
@@ -63,9 +65,18 @@ func (d *Handler) respond(rc *fasthttp.RequestCtx, l symid.Lookup, r representat
 		d.cfg.Used(r.file.Package)
 	}
 	if send {
+		conns.BeginDownload(rc, endingFor(rc))
 		d.sentBytes.Add(float64(part.N))
 	}
 	return statusOf(status), nil
+}
+
+// endingFor returns how a response has to end if it breaks, so that the client discards the partial file.
+func endingFor(rc *fasthttp.RequestCtx) conns.Ending {
+	if bytes.Contains(rc.UserAgent(), []byte("elfutils/")) {
+		return conns.EndInOrder
+	}
+	return conns.EndWithReset
 }
 
 // choose applies If-Match, If-None-Match, the dates that stand for either, then Range and

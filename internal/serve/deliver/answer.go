@@ -49,20 +49,25 @@ func (a *Answer) Rangeable() bool { return a.Encoding == "" }
 
 // Body returns the body for a part of the answer. Its first bytes have been verified. Body fails if they are
 // not ready at until.
-func (a *Answer) Body(until time.Time, part Span, conn net.Conn) (*Body, error) {
-	r := a.st.newReader(a.content, Span{a.off + part.Off, part.N})
-	r.fillsCache = part.N == a.content.size || part.N >= minCachedRange
+func (a *Answer) Body(until time.Time, part Span, conn net.Conn) (*Download, error) {
+	part.Off += a.off
+	r := a.st.newReader(a.content, part)
+	r.fillsCache, r.outlastsOutage = true, true
+	d := &Download{r: r, conn: conn, release: r.Close}
+	if part.N < a.content.size && part.N < smallRange {
+		r.expectMoreRanges(part.N)
+		d.release = func() { a.st.ranges.keep(r, part) }
+	}
 	if err := r.prepare(until); err != nil {
 		r.Close()
 		return nil, err
 	}
-	if r.hasDiskCopy() {
-		return a.st.cfg.NewFileBody(r, part.N, conn, r.Close), nil
-	}
-	return a.st.cfg.NewBody(r, part.N, conn, r.Close), nil
+	a.st.counters.addDownload(r)
+	d.stopWatch = r.src.abortWhenStopped(conn)
+	return d, nil
 }
 
-// Close releases the blob, unless a Body still reads it.
+// Close releases the blob, unless a Download still reads it.
 func (a *Answer) Close() {
 	if a.source != nil {
 		a.source.leave()

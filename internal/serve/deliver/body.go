@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// A Body is the content of one answer. If the server cannot send all of it, the connection ends with a RST.
-// If it ended normally, clients would use the incomplete file. Fasthttp closes the Body.
+// A Body is the content of a response for a peer or a command, which must read it at a minimum Pace. If the server cannot send all of
+// it, the connection ends with a RST. If it ended normally, clients would use the incomplete file. Fasthttp closes the Body.
 type Body struct {
 	src  io.Reader // a part of an *os.File goes through sendfile
 	size int64
@@ -39,23 +39,23 @@ func (p Pace) NewBody(src io.Reader, size int64, conn net.Conn, done func()) *Bo
 
 // WriteTo implements io.WriterTo, which fasthttp uses for every body.
 func (b *Body) WriteTo(w io.Writer) (n int64, err error) {
-	if c, ok := b.conn.(interface{ FillPackets() (end func()) }); ok {
-		defer c.FillPackets()()
-	}
+	defer fillPackets(b.conn)()
 	n, err = io.Copy(&pacedWriter{w, b.conn, b.pace, b.pace.Stall}, b.src)
 	if err == nil && n != b.size {
 		err = fmt.Errorf("%w: %d of %d bytes", errShortBody, n, b.size)
 	}
 	if err != nil {
-		b.breakOff()
+		BreakOff(b.conn, err)
 	}
 	return n, err
 }
 
-func (b *Body) breakOff() {
-	if c, ok := b.conn.(interface{ BreakOff() }); ok {
-		c.BreakOff()
+// fillPackets makes a connection send only full packets until end is called, if it can do that.
+func fillPackets(conn net.Conn) (end func()) {
+	if c, ok := conn.(interface{ FillPackets() (end func()) }); ok {
+		return c.FillPackets()
 	}
+	return func() {}
 }
 
 // Read implements io.Reader for callers that do not use io.WriterTo.
@@ -63,7 +63,7 @@ func (b *Body) Read(p []byte) (int, error) {
 	n, err := b.src.Read(p)
 	b.sent += int64(n)
 	if err != nil && (err != io.EOF || b.sent < b.size) {
-		b.breakOff()
+		BreakOff(b.conn, err)
 	}
 	return n, err
 }

@@ -1,12 +1,17 @@
 package deliver
 
-import "symkeep/internal/store/blobstore"
+import (
+	"time"
+
+	"symkeep/internal/store/blobstore"
+)
 
 // This file decides what enters the disk cache.
 
 const (
-	// minCachedRange is the size from which a range is cached. Smaller ones are usually a tool's look at the headers.
-	minCachedRange = 4 << 20
+	// minCachedRanges is how many bytes of a file must be requested in ranges before they are cached. Less is usually a tool's look
+	// at the headers.
+	minCachedRanges = 256 << 10
 
 	// maxAsked bounds the forms that askedBefore remembers.
 	maxAsked = 4096
@@ -20,11 +25,24 @@ func (r *reader) reserveCache() {
 		return
 	}
 	if st.worthCaching(r.content, rep) {
-		r.stream.reserveCache(r.cursor)
+		r.foundNoRoom = !r.stream.reserveCache(r.cursor)
 	}
 	if r.input != nil && len(rep.runs) > 1 {
 		r.inputStream.reserveCache(r.input)
 	}
+}
+
+// renewReservations asks for room again if the reader has lost it, because its client was slow or the cached file was discarded.
+func (r *reader) renewReservations() {
+	r.eachCursor(func(s *stream, c *cursor) {
+		r.memory.mu.Lock()
+		s.findCachedFile()
+		lost := c.fills && c.next < c.end && !s.onDisk(c.next) && (s.cached == nil || !s.cached.Wants(c.next))
+		r.memory.mu.Unlock()
+		if lost {
+			s.reserveCache(c)
+		}
+	})
 }
 
 // worthCaching reports whether a download should add its form to the cache.
@@ -54,18 +72,21 @@ func (st *Store) askedBefore(key blobstore.CacheKey) bool {
 	return false
 }
 
-// reserveCache makes the cached file want the remaining blocks of a cursor, if they fit. The caller does not hold memory.mu.
-func (s *stream) reserveCache(c *cursor) {
+// reserveCache makes the cached file want the remaining blocks of a cursor, and reports whether they fit. A slow client gets room for
+// only one block at a time. The caller does not hold memory.mu.
+func (s *stream) reserveCache(c *cursor) bool {
 	s.memory.mu.Lock()
 	s.findCachedFile()
 	if s.cached == nil && s.src.stopped() == nil {
 		s.cached = s.src.st.cache.Create(s.layout)
 	}
 	file, first, end := s.cached, c.next, c.end
-	s.memory.mu.Unlock()
-	if file != nil {
-		file.Reserve(first, end)
+	if c.wait.isSlow(time.Now()) {
+		end = min(end, first+1)
 	}
+	s.memory.mu.Unlock()
+	c.fills = file != nil && file.Reserve(first, end)
+	return c.fills
 }
 
 // findCachedFile makes the stream use the file that the cache has now, if any.
@@ -78,9 +99,17 @@ func (s *stream) findCachedFile() {
 	}
 }
 
+// finishIfUnused writes the postponed blocks and then releases the cached file, if no reader needs it for now.
+func (s *stream) finishIfUnused() {
+	if !s.needsCachedFile(time.Now()) {
+		s.resumeFilling()
+		s.releaseIfUnused()
+	}
+}
+
 // releaseIfUnused lets the cache evict the file of a stream that nobody uses, even if other forms of the blob are being downloaded.
 func (s *stream) releaseIfUnused() {
-	if len(s.cursors) == 0 && s.filler.workers == 0 {
+	if s.filler.workers == 0 && !s.needsCachedFile(time.Now()) {
 		s.releaseCachedFile()
 	}
 }

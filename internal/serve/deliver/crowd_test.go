@@ -313,8 +313,7 @@ func TestCrowdDuringPurge(t *testing.T) {
 		time.AfterFunc(5*time.Second, func() {
 			w.Erase(func(catalog.Digest) bool { return true })
 			synctest.Wait()
-			pinned := int64(len(requests) * deliver.BufferSize)
-			if files := must(os.ReadDir(w.cacheDir)); len(files) > 0 || w.blobs.open.Load() > 0 || w.MemoryUsed() > pinned {
+			if files := must(os.ReadDir(w.cacheDir)); len(files) > 0 || w.blobs.open.Load() > 0 || w.MemoryUsed() > 0 {
 				t.Errorf("after Erase: files %v, %d open replicas and %d bytes of memory", files, w.blobs.open.Load(), w.MemoryUsed())
 			}
 		})

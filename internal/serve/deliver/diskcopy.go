@@ -9,24 +9,21 @@ import (
 
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
-	"symkeep/internal/sys/durable"
 )
 
 // A diskCopy is a file from which blocks can be sent without a buffer: a *blobstore.CachedFile or a *replicaFile.
 type diskCopy interface {
 	// Has reports whether the blocks from first to end-1 are available. It does not access the disk.
 	Has(first, end int) bool
-	// Open opens the file for one reader. It fails if the file has changed.
-	Open() (*os.File, error)
-	// Locate returns the position of a verified block in the open file.
-	Locate(file *os.File, i int) (off int64, size int, err error)
+	// Locate returns a verified block for a download that began at since. It fails if the file has changed.
+	Locate(i int, since time.Time) (blobstore.FileBlock, error)
 	// Discard stops all use of the file after an error.
 	Discard()
 }
 
 // A replicaFile is the packed file on this node. It offers the runs that a load has verified within blobstore.TrustTime.
 type replicaFile struct {
-	path string
+	kept *blobstore.KeptFile
 	info os.FileInfo // when it was opened
 	body int64       // offset of the first run
 	runs []cab.Run
@@ -36,12 +33,12 @@ type replicaFile struct {
 }
 
 // newReplicaFile returns nil if the file cannot be examined.
-func newReplicaFile(f *os.File, body int64, runs []cab.Run) *replicaFile {
+func newReplicaFile(files *blobstore.KeptFiles, f *os.File, body int64, runs []cab.Run) *replicaFile {
 	info, err := f.Stat()
 	if err != nil {
 		return nil
 	}
-	return &replicaFile{path: f.Name(), info: info, body: body, runs: runs, verified: make([]time.Time, len(runs))}
+	return &replicaFile{kept: files.File(f.Name()), info: info, body: body, runs: runs, verified: make([]time.Time, len(runs))}
 }
 
 // markVerified records that run i of the file that other describes was correct at some time. It ignores other files.
@@ -63,26 +60,22 @@ func (f *replicaFile) Has(first, end int) bool {
 
 var errChanged = errors.New("the file has changed since it was verified")
 
-// Open implements diskCopy.
-func (f *replicaFile) Open() (*os.File, error) {
-	file, err := durable.Open(f.path)
-	if err != nil {
-		return nil, err
-	}
-	if info, err := file.Stat(); err != nil || !blobstore.SameFile(f.info, info) {
-		file.Close()
-		return nil, errChanged
-	}
-	return file, nil
-}
-
 // Locate implements diskCopy.
-func (f *replicaFile) Locate(_ *os.File, i int) (off int64, size int, err error) {
-	return f.body + f.runs[i].Off, f.runs[i].Size, nil
+func (f *replicaFile) Locate(i int, _ time.Time) (blobstore.FileBlock, error) {
+	file, info, err := f.kept.Acquire()
+	if err != nil {
+		return blobstore.FileBlock{}, err
+	}
+	if !blobstore.SameFile(f.info, info) {
+		f.kept.Release()
+		return blobstore.FileBlock{}, errChanged
+	}
+	return blobstore.FileBlock{KeptFile: f.kept, File: file, Off: f.body + f.runs[i].Off, Size: f.runs[i].Size}, nil
 }
 
 // Discard implements diskCopy.
 func (f *replicaFile) Discard() {
+	f.kept.Retire()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.verified = nil

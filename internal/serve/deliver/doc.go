@@ -12,10 +12,12 @@
 // So no reader waits for another one. A reader that falls too far behind finds that its blocks were evicted, and loads them again
 // for itself and its neighbors. A filler writes the loaded blocks to the disk cache in the background.
 //
+// A client may pause or be slow, so a Download waits for it without a pinned block, an open cache file or room in the cache.
+//
 // No byte is sent unchecked. A load verifies the checksums of the packed groups, and a block in a file is verified again after
 // blobstore.TrustTime. If a replica turns out to be corrupt, the response continues from another one.
 //
 // The package does not know keys, packages or headers, which are the job of symhttp/debugger. The caller provides Blobs, which
-// finds the replicas. Config.StreamBytes limits the memory of all blocks. All types except Answer and Body are safe for concurrent
-// use.
+// finds the replicas. Config.StreamBytes limits the memory of all blocks. All types except Answer, Download and Body are safe for
+// concurrent use.
 package deliver

@@ -100,7 +100,7 @@ func (s *stream) writeQueue() {
 	f.running = false
 }
 
-// resumeFilling starts to write the postponed blocks, after the last reader has left. The caller holds memory.mu.
+// resumeFilling starts to write the postponed blocks, after the last reader has left or stalled. The caller holds memory.mu.
 func (s *stream) resumeFilling() {
 	isQueued := func(i int) bool { return s.blocks[i] != nil && s.blocks[i].queued }
 	blocks := slices.DeleteFunc(s.filler.postponed, isQueued)

@@ -13,7 +13,6 @@ import (
 
 const (
 	bufferSize = cab.RunRoom // every block has a buffer of this size
-	pieceSize  = 32 << 10    // the buffer of a client that may not pin a block
 
 	// longestQueue limits the blocks that wait for the disk cache. With a slow disk, more of them would only displace the blocks that
 	// the slower clients of a crowd still need.
@@ -28,27 +27,22 @@ const (
 	never       time.Duration = math.MaxInt64
 )
 
-var (
-	buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
-	pieces  = sync.Pool{New: func() any { return new([pieceSize]byte) }}
-)
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
 // A memory is the budget for the buffers of all downloads. A block is either pinned, while it is loaded, sent or cached, or it is
-// idle. Idle blocks are evicted whenever a more urgent block needs their memory. Clients and the disk may pin only a part of the
-// budget, so they can be as slow as they like without blocking loads.
+// idle. Idle blocks are evicted whenever a more urgent block needs their memory. No block is pinned while a client is waited for,
+// and the disk may pin only a part of the budget, so both can be as slow as they like without blocking loads.
 type memory struct {
-	window     int64 // bytes; only blocks that a reader is waiting for may exceed this
-	maxSending int   // blocks that clients may pin
-	maxQueued  int   // blocks that may wait for the disk cache
-	maxSpare   int   // idle blocks that are kept for clients that have yet to arrive
+	window    int64 // bytes; only blocks that a reader is waiting for may exceed this
+	maxQueued int   // blocks that may wait for the disk cache
+	maxSpare  int   // idle blocks that are kept for clients that have yet to arrive
 
-	mu      sync.Mutex // also guards all streams, blocks and cursors
-	used    int64      // bytes
-	idle    map[*block]struct{}
-	spare   []*block // the oldest comes first
-	sending int
-	queued  int
-	freed   chan struct{} // closed when memory may have become available; nil while nobody waits
+	mu     sync.Mutex // also guards all streams, blocks and cursors
+	used   int64      // bytes
+	idle   map[*block]struct{}
+	spare  []*block // the oldest comes first
+	queued int
+	freed  chan struct{} // closed when memory may have become available; nil while nobody waits
 
 	lastWait time.Time // when a client last had to wait for decompression
 }
@@ -56,17 +50,16 @@ type memory struct {
 func newMemory(limit int64) *memory {
 	blocks := int(limit / bufferSize)
 	return &memory{
-		window:     limit * 5 / 8, // the garbage collector lets the heap grow to twice its live size
-		maxSending: blocks / 2,
-		maxQueued:  min(blocks/4, longestQueue),
-		maxSpare:   blocks / 8,
-		idle:       map[*block]struct{}{},
+		window:    limit * 5 / 8, // the garbage collector lets the heap grow to twice its live size
+		maxQueued: min(blocks/4, longestQueue),
+		maxSpare:  blocks / 8,
+		idle:      map[*block]struct{}{},
 	}
 }
 
 // await calls try with m.mu held, and again whenever memory was freed, until it returns true.
 func (m *memory) await(s *source, until time.Time, try func() bool) error {
-	for {
+	for first := true; ; first = false {
 		m.mu.Lock()
 		if try() {
 			m.mu.Unlock()
@@ -77,13 +70,25 @@ func (m *memory) await(s *source, until time.Time, try func() bool) error {
 		}
 		freed := m.freed
 		m.mu.Unlock()
-		select {
-		case <-freed:
-		case <-s.ctx.Done():
-			return s.stopped()
-		case <-time.After(time.Until(until)):
-			return fmt.Errorf("blob %s: all memory for downloads is in use: %w", s.digest, catalog.ErrUnavailable)
+		if first {
+			s.st.counters.waits.Add(1)
 		}
+		if err := awaitFreed(s, freed, until); err != nil {
+			return err
+		}
+	}
+}
+
+func awaitFreed(s *source, freed <-chan struct{}, until time.Time) error {
+	begun := time.Now()
+	defer func() { s.st.counters.waitTime.Add(int64(time.Since(begun))) }()
+	select {
+	case <-freed:
+		return nil
+	case <-s.ctx.Done():
+		return s.stopped()
+	case <-time.After(time.Until(until)):
+		return fmt.Errorf("blob %s: %w: %w", s.digest, errNoMemory, catalog.ErrUnavailable)
 	}
 }
 
@@ -185,7 +190,7 @@ func (m *memory) settle(b *block) {
 // keepSpare reports whether to keep a block that no reader needs. Clients of a crowd arrive one after another, so the blocks that
 // the first one has passed first are the most useful. The caller holds m.mu.
 func (m *memory) keepSpare(b *block, now time.Time) bool {
-	if b.stream.onDisk(b.index) {
+	if b.stream.onDisk(b.index) || b.stream.isStalled(now) {
 		return false
 	}
 	if slices.Contains(m.spare, b) {
@@ -217,42 +222,4 @@ func (m *memory) free(b *block) {
 	buffers.Put(b.buffer)
 	b.buffer, b.data = nil, nil
 	m.give(bufferSize)
-}
-
-// beginSending reports whether a client may keep a block pinned while it receives the block. If so, it must call endSending.
-func (m *memory) beginSending(b *block) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if b.senders == 0 {
-		if m.sending == m.maxSending {
-			return false
-		}
-		m.sending++
-	}
-	b.senders++
-	return true
-}
-
-func (m *memory) endSending(b *block) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	b.senders--
-	if b.senders == 0 {
-		m.sending--
-	}
-}
-
-// withPiece calls f with a small buffer. It waits until there is memory for it.
-func (m *memory) withPiece(s *source, until time.Time, f func(piece []byte) error) error {
-	if err := m.await(s, until, func() bool { return m.take(s.st, pieceSize, immediately) }); err != nil {
-		return err
-	}
-	piece := pieces.Get().(*[pieceSize]byte)
-	defer func() {
-		pieces.Put(piece)
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.give(pieceSize)
-	}()
-	return f(piece[:])
 }

@@ -36,6 +36,9 @@ func (r *reader) readAhead() {
 
 	r.memory.mu.Lock()
 	defer r.memory.mu.Unlock()
+	if r.wait.isSlow(time.Now()) {
+		return
+	}
 	r.stream.loadAhead(rep, r.cursor, depth, func(int) bool { return true })
 	if r.input != nil {
 		r.inputStream.loadAhead(rep, r.input, transfers, r.needsRun)

@@ -1,32 +1,47 @@
 package deliver
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/sys/sleep"
 )
+
+// A response that has begun cannot be repeated safely, so it waits for a peer that is restarting or paused. The wait must end well
+// before elfutils gives up, after 90 seconds, and starts the retry that corrupts its cache.
+const (
+	outageTimeouts = 3 // multiples of Config.ReachTimeout
+	outagePause    = 250 * time.Millisecond
+)
+
+// midResponse stands for the deadline of a reader whose response has begun.
+var midResponse time.Time
 
 // A reader reads a part of a content for one request. One goroutine uses it at a time.
 type reader struct {
-	content    *content
-	src        *source
-	memory     *memory
-	fillsCache bool
+	content *content
+	src     *source
+	memory  *memory
+	begun   time.Time
+
+	fillsCache     bool
+	foundNoRoom    bool // in the cache
+	outlastsOutage bool // see outageTimeouts
 
 	head   []byte // not read yet
 	stream *stream
 	cursor *cursor
+	wait   clientWait
 	skip   int   // bytes of the current block that are behind the reader
 	left   int64 // bytes of the part that are not read yet
 	toEnd  bool  // the part ends with the content
-
-	disk diskCopy
-	file *os.File // of disk
 
 	replica     *replica // nil until a block has to be loaded
 	inputStream *stream  // the packed blocks of a remote replica, if the reader makes other blocks from them
@@ -34,10 +49,12 @@ type reader struct {
 	aheadOf     int      // the last block for which readAhead has run
 }
 
-// An extent is the unread bytes of the current block, either in memory or in the reader's file.
+// An extent is the unread bytes of the current block, either in memory or in a file.
 type extent struct {
-	block     *block // pinned; nil if the bytes are in the file
-	off       int64  // in the block or the file
+	block     *block // pinned; nil if the bytes are in a file
+	disk      diskCopy
+	file      blobstore.FileBlock // of disk
+	off       int64               // in the block or the file
 	size      int
 	endsBlock bool // else the part ends within the block
 }
@@ -49,14 +66,14 @@ func (st *Store) newReader(c *content, part Span) *reader {
 	first, end, skip := c.blocksOf(part)
 	headSize := int64(len(c.head))
 	r := &reader{
-		content: c, src: st.sources.join(st, c.layout.Blob), memory: st.memory,
+		content: c, src: st.sources.join(st, c.layout.Blob), memory: st.memory, begun: time.Now(),
 		head: c.head[min(part.Off, headSize):min(part.End(), headSize)],
 		skip: skip, left: part.N, toEnd: part.End() == c.size, aheadOf: -1,
 	}
 	r.memory.mu.Lock()
 	defer r.memory.mu.Unlock()
 	r.stream = r.src.stream(c)
-	r.cursor = r.stream.addCursor(first, end)
+	r.cursor = r.stream.addCursor(first, end, &r.wait)
 	return r
 }
 
@@ -81,14 +98,6 @@ func (r *reader) prepare(until time.Time) error {
 	return err
 }
 
-// hasDiskCopy reports whether the blocks of the reader are in a file, or are going to be.
-func (r *reader) hasDiskCopy() bool {
-	r.memory.mu.Lock()
-	defer r.memory.mu.Unlock()
-	s, i := r.stream, r.cursor.next
-	return s.onDisk(i) || s.cached != nil && s.cached.Wants(i)
-}
-
 // Read implements io.Reader.
 func (r *reader) Read(p []byte) (n int, err error) {
 	if r.left == 0 {
@@ -100,74 +109,21 @@ func (r *reader) Read(p []byte) (n int, err error) {
 		return n, nil
 	}
 	for n == 0 && len(p) > 0 {
-		e, err := r.current(time.Time{})
+		e, err := r.current(midResponse)
 		if err != nil {
 			return 0, err
 		}
 		if e.block != nil {
 			n = copy(p, e.bytes())
-		} else if n, err = r.file.ReadAt(p[:min(len(p), e.size)], e.off); err != nil {
-			r.discardDisk()
+		} else if n, err = e.file.File.ReadAt(p[:min(len(p), e.size)], e.off); err != nil {
+			r.discard(e.disk)
 		}
 		r.consume(e, n)
 	}
 	return n, nil
 }
 
-// WriteTo implements io.WriterTo. It passes files to the ReadFrom method of w, which may use sendfile.
-func (r *reader) WriteTo(w io.Writer) (int64, error) {
-	before := r.left
-	var err error
-	if len(r.head) > 0 {
-		var n int
-		n, err = w.Write(r.head)
-		r.consumeHead(n)
-	}
-	for err == nil && r.left > 0 {
-		err = r.writeBlock(w)
-	}
-	return before - r.left, err
-}
-
-// writeBlock writes the rest of the current block.
-func (r *reader) writeBlock(w io.Writer) error {
-	e, err := r.current(time.Time{})
-	if err != nil {
-		return err
-	}
-	if e.block == nil {
-		return r.writeFromFile(w, e)
-	}
-	if r.memory.beginSending(e.block) {
-		n, err := w.Write(e.bytes())
-		r.memory.endSending(e.block)
-		r.consume(e, n)
-		return err
-	}
-	// Slow clients have pinned as many blocks as they may. This one waits with a small copy, so that its block can be evicted.
-	r.consume(e, 0)
-	return r.memory.withPiece(r.src, r.deadline(time.Time{}), func(piece []byte) error {
-		_, err := io.CopyBuffer(struct{ io.Writer }{w}, io.LimitReader(r, int64(e.size)), piece)
-		return err
-	})
-}
-
-// writeFromFile writes an extent of the file. If the file ends early, the next call loads the rest of the block.
-func (r *reader) writeFromFile(w io.Writer, e extent) error {
-	if _, err := r.file.Seek(e.off, io.SeekStart); err != nil {
-		r.discardDisk()
-		return nil
-	}
-	n, err := io.Copy(w, &io.LimitedReader{R: r.file, N: int64(e.size)})
-	truncated := err == nil && n < int64(e.size)
-	if truncated || isFileError(err) {
-		r.discardDisk()
-	}
-	r.consume(e, int(n))
-	return err
-}
-
-// current returns the unread bytes of the current block. The caller must call consume. until is zero once the response has begun.
+// current returns the unread bytes of the current block. The caller must call consume, and must not wait for the client before that.
 func (r *reader) current(until time.Time) (extent, error) {
 	if err := r.src.stopped(); err != nil {
 		return extent{}, err
@@ -203,46 +159,59 @@ func (r *reader) wrongLength() error {
 
 // locate returns the whole current block, from a file or else from memory.
 func (r *reader) locate(until time.Time) (extent, error) {
+	var giveUp time.Time
 	for {
-		if e, ok := r.locateOnDisk(); ok {
+		if e, ok := r.locateReady(); ok {
 			return e, nil
 		}
-		b, err := r.awaitBlock(until)
-		if err != nil {
-			return extent{}, err
+		if giveUp.IsZero() {
+			giveUp = time.Now().Add(outageTimeouts * r.src.st.cfg.ReachTimeout)
 		}
+		b, err := r.awaitBlock(until)
 		if b != nil {
 			return extent{block: b, size: len(b.data)}, nil
+		}
+		if err == nil {
+			continue
+		}
+		mayRetry := r.outlastsOutage && until.IsZero() && isOutage(err) && time.Now().Before(giveUp)
+		if !mayRetry || !sleep.For(r.src.ctx, outagePause) {
+			return extent{}, cmp.Or(r.src.stopped(), err)
+		}
+		if r.replica != nil {
+			r.replica.retry()
 		}
 	}
 }
 
-// locateOnDisk returns the whole current block if a file has it.
-func (r *reader) locateOnDisk() (extent, bool) {
-	i := r.cursor.next
+// isOutage reports whether a block may become available again.
+func isOutage(err error) bool {
+	return (errors.Is(err, catalog.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)) && !errors.Is(err, errRepacked)
+}
+
+// locateReady ends the wait for the client. It returns the whole current block if a file has it, or if it is in memory and the reader
+// prefers that.
+func (r *reader) locateReady() (extent, bool) {
+	i, now := r.cursor.next, time.Now()
 	r.memory.mu.Lock()
+	r.wait.end(now)
+	if b := r.stream.blocks[i]; r.cursor.inMemory && b != nil && b.data != nil && now.Sub(b.loaded) <= blobstore.TrustTime {
+		defer r.memory.mu.Unlock()
+		r.memory.pin(b)
+		return extent{block: b, size: len(b.data)}, true
+	}
+	r.stream.findCachedFile()
 	disk := r.stream.disk()
 	r.memory.mu.Unlock()
-	available := disk != nil && disk.Has(i, i+1)
-	if disk != r.disk || !available { // an open file keeps its disk space after it was deleted
-		r.closeFile()
-	}
-	if !available {
+	if disk == nil || !disk.Has(i, i+1) {
 		return extent{}, false
 	}
-	r.disk = disk
-	var e extent
-	var err error
-	if r.file == nil {
-		r.file, err = disk.Open()
-	}
-	if err == nil {
-		e.off, e.size, err = disk.Locate(r.file, i)
-	}
+	file, err := disk.Locate(i, r.begun)
 	if err != nil {
-		r.discardDisk()
+		r.discard(disk)
+		return extent{}, false
 	}
-	return e, err == nil
+	return extent{disk: disk, file: file, off: file.Off, size: file.Size}, true
 }
 
 // awaitBlock returns the current block in memory, pinned. It returns nil if the block has just reached the disk, and needs no load.
@@ -250,6 +219,7 @@ func (r *reader) awaitBlock(until time.Time) (*block, error) {
 	if err := r.connect(r.deadline(until)); err != nil {
 		return nil, err
 	}
+	r.renewReservations()
 	var b *block
 	err := r.memory.await(r.src, r.deadline(until), func() bool {
 		if r.stream.onDisk(r.cursor.next) {
@@ -311,8 +281,8 @@ func (r *reader) connect(until time.Time) error {
 	if rep.remote && key.Form != blobstore.FormPacked {
 		r.memory.mu.Lock()
 		r.inputStream = r.src.stream(rep.packedContent())
-		r.input = r.inputStream.addCursor(r.stream.runOf(rep, r.cursor.next), r.stream.runOf(rep, r.cursor.end-1)+1)
-		r.input.indirect = true
+		r.input = r.inputStream.addCursor(r.stream.runOf(rep, r.cursor.next), r.stream.runOf(rep, r.cursor.end-1)+1, &r.wait)
+		r.input.inMemory = true
 		r.memory.mu.Unlock()
 	}
 	if r.fillsCache {
@@ -333,14 +303,19 @@ func (r *reader) consumeHead(n int) {
 	r.left -= int64(n)
 }
 
-// consume moves the reader past the first n bytes of an extent, and unpins its block.
+// consume moves the reader past the first n bytes of an extent, and releases its block or file. The time until the next call of
+// current counts as a wait for the client.
 func (r *reader) consume(e extent, n int) {
 	r.skip += n
 	r.left -= int64(n)
+	if e.block == nil {
+		e.file.Release()
+	}
 	r.memory.mu.Lock()
 	defer r.memory.mu.Unlock()
 	if e.endsBlock && n == e.size {
 		r.skip = 0
+		r.wait.finishBlock()
 		r.stream.advance(r.cursor)
 		if r.input != nil && r.stream.runOf(r.replica, r.cursor.next) > r.input.next {
 			r.inputStream.advance(r.input)
@@ -349,30 +324,27 @@ func (r *reader) consume(e extent, n int) {
 	if e.block != nil {
 		r.memory.unpin(e.block)
 	}
+	r.wait.begin(time.Now())
+	r.eachCursor(func(s *stream, _ *cursor) { s.finishIfUnused() })
 }
 
-// discardDisk stops using a file that is unreadable or has changed. Loads replace its blocks.
-func (r *reader) discardDisk() {
-	r.disk.Discard()
-	r.closeFile()
+// discard stops using a file that is unreadable or has changed. Loads replace its blocks.
+func (r *reader) discard(disk diskCopy) {
+	disk.Discard()
 	r.src.st.answers.drop(r.src.digest)
 }
 
-func (r *reader) closeFile() {
-	if r.file != nil {
-		r.file.Close()
-		r.file = nil
+func (r *reader) eachCursor(f func(*stream, *cursor)) {
+	f(r.stream, r.cursor)
+	if r.input != nil {
+		f(r.inputStream, r.input)
 	}
 }
 
 // Close releases everything that the reader uses.
 func (r *reader) Close() {
-	r.closeFile()
 	r.memory.mu.Lock()
-	r.stream.removeCursor(r.cursor)
-	if r.input != nil {
-		r.inputStream.removeCursor(r.input)
-	}
+	r.eachCursor((*stream).removeCursor)
 	r.memory.mu.Unlock()
 	r.src.leave()
 }

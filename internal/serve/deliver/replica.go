@@ -50,7 +50,7 @@ func openReplica(ctx context.Context, s *source) (*replica, error) {
 	}
 	rep := &replica{src: s, packed: r, info: r.Info(), runs: r.Runs(), remote: b.File() == nil, copies: []Blob{b}}
 	if !rep.remote {
-		rep.file = newReplicaFile(b.File(), r.Body(), rep.runs)
+		rep.file = newReplicaFile(s.st.files, b.File(), r.Body(), rep.runs)
 	}
 	r.SetAnother(rep.openAnother)
 	return rep, nil
@@ -108,6 +108,13 @@ func (rep *replica) hasFailed() bool {
 	rep.mu.Lock()
 	defer rep.mu.Unlock()
 	return rep.exhausted
+}
+
+// retry lets the next failed read look for another copy again.
+func (rep *replica) retry() {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	rep.exhausted = false
 }
 
 // usesFirstCopy reports whether all reads so far came from the copy that was opened first.

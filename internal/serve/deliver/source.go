@@ -2,6 +2,7 @@ package deliver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +30,7 @@ type source struct {
 	st     *Store
 	digest catalog.Digest
 	ctx    context.Context // ends with the last user, or with a purge
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 
 	opening sync.Mutex
 	pending *pendingOpen // guarded by opening
@@ -51,14 +52,14 @@ func (all *sources) join(st *Store, d catalog.Digest) *source {
 	s := all.joinable[d]
 	if s == nil {
 		s = &source{st: st, digest: d, streams: map[blobstore.CacheKey]*stream{}}
-		s.ctx, s.cancel = context.WithCancel(st.base)
+		s.ctx, s.cancel = context.WithCancelCause(st.base)
 		all.joinable[d] = s
 	}
 	all.users[s]++
 	return s
 }
 
-// erase stops the sources of the blobs that retired selects. Their readers fail at their next block.
+// erase stops the sources of the blobs that retired selects. Their downloads are aborted.
 func (all *sources) erase(retired func(catalog.Digest) bool) {
 	all.mu.Lock()
 	running := slices.Collect(maps.Keys(all.users))
@@ -66,6 +67,7 @@ func (all *sources) erase(retired func(catalog.Digest) bool) {
 	for _, s := range running {
 		if retired(s.digest) {
 			s.withdraw()
+			s.cancel(ErrPurged)
 			s.stop()
 		}
 	}
@@ -113,7 +115,7 @@ func (s *source) withdraw() {
 
 // stop ends the loads, closes the replica, and releases the blocks and cached files. It may be called again.
 func (s *source) stop() {
-	s.cancel()
+	s.cancel(nil)
 	if rep := s.replica.Load(); rep != nil {
 		rep.close()
 	}
@@ -131,7 +133,11 @@ func (s *source) stopped() error {
 	if s.ctx.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("blob %s: it has been deleted, or the node is stopping: %w", s.digest, catalog.ErrUnavailable)
+	why := errStopping
+	if errors.Is(context.Cause(s.ctx), ErrPurged) {
+		why = ErrPurged
+	}
+	return fmt.Errorf("blob %s: %w: %w", s.digest, why, catalog.ErrUnavailable)
 }
 
 // open returns the replica, and opens it if necessary. Concurrent callers share one attempt, which ends at the first caller's until.

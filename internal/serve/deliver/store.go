@@ -19,8 +19,8 @@ const (
 
 // Config has the limits of a Store.
 type Config struct {
-	Pace
-	// ReachTimeout limits how long a running download waits for memory, or for another replica.
+	// ReachTimeout limits one attempt of a running download to get memory or another replica. The download repeats such attempts
+	// for three times as long.
 	ReachTimeout time.Duration
 	// StreamBytes limits the memory that all running answers use together.
 	StreamBytes int64
@@ -38,6 +38,11 @@ type Store struct {
 	ceiling int64 // this store takes no more memory when this many bytes are in use
 	burst   burstDetector
 
+	// Secondary stores share these.
+	files    *blobstore.KeptFiles // of local replicas
+	ranges   *keptRanges
+	counters *counters
+
 	searches chan struct{} // has an element for each running search
 
 	mu    sync.Mutex
@@ -52,6 +57,9 @@ func New(base context.Context, cfg Config, blobs Blobs, cache *blobstore.Cache) 
 		sources:  newSources(),
 		memory:   newMemory(cfg.StreamBytes),
 		ceiling:  cfg.StreamBytes,
+		files:    new(blobstore.KeptFiles),
+		ranges:   new(keptRanges),
+		counters: new(counters),
 		searches: make(chan struct{}, maxSearches),
 		asked:    map[blobstore.CacheKey]struct{}{},
 	}
@@ -61,7 +69,7 @@ func New(base context.Context, cfg Config, blobs Blobs, cache *blobstore.Cache) 
 // memory to st, so that its slow replicas cannot block the downloads of st.
 func (st *Store) Secondary(blobs Blobs) *Store {
 	secondary := New(st.base, st.cfg, blobs, st.cache)
-	secondary.memory = st.memory
+	secondary.memory, secondary.files, secondary.ranges, secondary.counters = st.memory, st.files, st.ranges, st.counters
 	secondary.ceiling = st.ceiling - st.ceiling/8
 	return secondary
 }
@@ -72,13 +80,15 @@ func (st *Store) Open(v Variant, until time.Time) (*Answer, error) {
 	return st.answers.get(v, func() (*Answer, error) { return st.create(v, until) })
 }
 
-// Erase ends the downloads of the blobs that retired selects, and removes these blobs from memory and from the disk cache.
+// Erase ends the downloads of the blobs that retired selects, closes their files, and removes them from memory and from the disk
+// cache.
 func (st *Store) Erase(retired func(catalog.Digest) bool) {
 	st.sources.erase(retired)
 	if st.cache != nil {
 		st.cache.Erase(retired)
 	}
 	st.answers.erase(retired)
+	st.files.CloseIdle()
 }
 
 // create creates an answer. It reads a small one into memory. The bytes of a larger one are loaded when they are sent.

@@ -14,12 +14,14 @@ type stream struct {
 	memory *memory
 	layout blobstore.CacheLayout
 
-	blocks  map[int]*block // in memory, or being loaded
-	cursors []*cursor
-	readers int                   // all cursors so far
-	local   *replicaFile          // may be nil
-	cached  *blobstore.CachedFile // may be nil
-	filler  filler
+	blocks     map[int]*block // in memory, or being loaded
+	cursors    []*cursor
+	readers    int                   // all cursors so far
+	rangeBytes int64                 // of all small ranges so far
+	local      *replicaFile          // may be nil
+	cached     *blobstore.CachedFile // may be nil
+	filler     filler
+	watch      *time.Timer // see watchForStalls
 }
 
 // A block is a part of a stream in memory. data or err is set when done is closed.
@@ -34,7 +36,6 @@ type block struct {
 	loaded time.Time
 
 	pins      int
-	senders   int  // of the pins, those of clients that are receiving the block
 	queued    bool // for the disk cache
 	postponed bool // see filler
 }
@@ -42,7 +43,10 @@ type block struct {
 // A cursor is the position of a reader in a stream. It tells the memory which blocks will be needed, and when.
 type cursor struct {
 	next, end int           // the reader needs the blocks from next to end-1
-	indirect  bool          // it makes other blocks from them, so it needs them in memory even if they are on the disk
+	inMemory  bool          // it needs them in memory even if they are on the disk, to make other blocks or small ranges from them
+	kept      bool          // see keptRanges
+	fills     bool          // the cache had room for its blocks; only its reader uses this
+	wait      *clientWait   // of its reader
 	passed    int           // number of blocks
 	moved     time.Time     // when it reached next
 	pace      time.Duration // its average time per block; 0 before the first one
@@ -88,17 +92,17 @@ func (s *stream) due(i int, now time.Time) time.Duration {
 	onDisk := s.onDisk(i)
 	soonest := never
 	for _, c := range s.cursors {
-		if i < c.next || i >= c.end {
+		if i < c.next || i >= c.end || c.wait.isStalled(now) {
 			continue
 		}
-		if !onDisk || c.indirect && i-c.next <= remoteReadAhead {
+		if !onDisk || c.inMemory && i-c.next <= remoteReadAhead {
 			soonest = min(soonest, c.due(i, now))
 		}
 	}
 	return soonest
 }
 
-// due estimates how soon the reader will have finished block i. A stalled reader counts as slower and slower.
+// due estimates how soon the reader will have finished block i. While it does not advance, it counts as slower and slower.
 func (c *cursor) due(i int, now time.Time) time.Duration {
 	const fastest, slowest = 100 * time.Microsecond, time.Minute
 	pace := min(max(c.pace, now.Sub(c.moved), fastest), slowest)
@@ -106,8 +110,9 @@ func (c *cursor) due(i int, now time.Time) time.Duration {
 }
 
 // addCursor registers a reader of the blocks from first to end-1. The caller must call removeCursor.
-func (s *stream) addCursor(first, end int) *cursor {
-	c := &cursor{next: first, end: end, moved: time.Now()}
+func (s *stream) addCursor(first, end int, wait *clientWait) *cursor {
+	c := &cursor{next: first, end: end, wait: wait, moved: time.Now()}
+	s.watchForStalls()
 	s.cursors = append(s.cursors, c)
 	s.readers++
 	return c
@@ -132,9 +137,9 @@ func (s *stream) advance(c *cursor) {
 func (s *stream) removeCursor(c *cursor) {
 	s.cursors = slices.DeleteFunc(s.cursors, func(other *cursor) bool { return other == c })
 	s.settleAll()
+	s.finishIfUnused()
 	if len(s.cursors) == 0 {
-		s.resumeFilling()
-		s.releaseIfUnused()
+		s.stopWatching()
 	}
 }
 

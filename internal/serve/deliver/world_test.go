@@ -181,7 +181,7 @@ func newWorld(t *testing.T, file testFile, o options) *world {
 	}
 	store := must(blobstore.Open(blobstore.Config{Dir: dir, FS: w.disk, Now: time.Now}))
 	w.cache = must(blobstore.OpenCache(store, o.cache))
-	cfg := deliver.Config{Pace: deliver.Pace{Stall: time.Minute, MinRate: 1 << 10}, ReachTimeout: 8 * time.Second, StreamBytes: w.memory}
+	cfg := deliver.Config{ReachTimeout: 8 * time.Second, StreamBytes: w.memory}
 	w.Store = deliver.New(t.Context(), cfg, w.blobs, w.cache)
 	t.Cleanup(func() {
 		w.awaitIdle()
@@ -224,14 +224,15 @@ type client struct {
 	net.Conn
 	request
 	w        *world
-	body     *deliver.Body
+	body     *deliver.Download
 	want     []byte
 	received int
 	reset    bool
+	cause    atomic.Pointer[deliver.Cause]
 }
 
-func (c *client) SetWriteDeadline(time.Time) error { return nil }
-func (c *client) BreakOff()                        { c.reset = true }
+func (c *client) BreakOff()                 { c.reset = true }
+func (c *client) Abort(cause deliver.Cause) { c.cause.CompareAndSwap(nil, &cause) }
 
 // Write compares after its delay, to notice a buffer that is reused too early.
 func (c *client) Write(p []byte) (int, error) {

@@ -17,6 +17,8 @@ const (
 func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) error {
 	src := st.sources.join(st, d)
 	defer src.leave()
+	stop := src.abortWhenStopped(archive.Conn)
+	defer stop()
 	until := time.Now().Add(st.cfg.ReachTimeout)
 	rep, err := src.open(until)
 	for attempt := 0; attempt < maxOthers && isDamage(err); attempt++ {
@@ -28,6 +30,7 @@ func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) err
 	deflated := Span{gzipHeaderBytes, rep.info.GzipSize - gzipHeaderBytes - gzipTrailerBytes}
 	r := st.newReader(rep.gzipContent(), deflated)
 	defer r.Close()
+	r.outlastsOutage = true
 	entry := zipEntry{name: name, crc32: rep.info.RawCRC32, size: uint64(rep.info.RawSize), deflatedSize: uint64(deflated.N)}
 	return archive.addDeflated(entry, r)
 }

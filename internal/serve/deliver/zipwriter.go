@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"net"
 	"time"
 )
 
@@ -34,6 +35,9 @@ var le = binary.LittleEndian
 //
 // It replaces archive/zip, which writes a superfluous zip64 field for files over 4 GiB. 7-Zip reports that as "Headers Error".
 type ZipWriter struct {
+	// Conn is the connection to which the archive is sent, if any. A purge of the file that is being added aborts it.
+	Conn net.Conn
+
 	w         *bufio.Writer
 	modified  uint32 // MS-DOS date and time of all entries
 	offset    uint64 // of the next entry

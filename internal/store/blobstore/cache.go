@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,12 +13,9 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lru"
+	"symkeep/internal/sys/quietlog"
 )
-
-// unfitFor is how long nothing new is cached after the disk failed.
-const unfitFor = time.Minute
 
 // A Form says which bytes of a blob a cached file has.
 type Form string
@@ -38,10 +37,11 @@ type CacheKey struct {
 // least recently used ones before it writes, and writes nothing if all of them are in use. Nothing in it is durable, because
 // everything can be created again. It is safe for concurrent use. Close it.
 type Cache struct {
-	dir     string
-	max     int64
-	reserve func(Use, int64) (*reservation, error)
-	now     func() time.Time
+	store *Store
+	dir   string
+	max   int64
+	log   *slog.Logger // omits repeated warnings
+	kept  KeptFiles
 
 	working  sync.WaitGroup // writes, and deletions in the background
 	deleting sync.Mutex     // held while files are chosen and deleted
@@ -51,23 +51,21 @@ type Cache struct {
 	inUse   map[*CachedFile]int // the number of users
 	dropped []*CachedFile       // no longer in files, but still on the disk
 	bytes   int64               // on the disk, including dropped files and running writes
-	serial  int                 // of the newest file
+	evicted int64               // bytes that were deleted to make room
 	failed  time.Time           // when the disk last did
 	closed  bool
 }
 
-// OpenCache opens an empty cache under cache/ of a store's data directory. It
-// holds up to max bytes, none with max 0.
+// OpenCache opens an empty cache under cache/ of a store's data directory. It holds up to max bytes, none with max 0. A node also works
+// without the cache, so problems with an existing directory or link are only logged.
 func OpenCache(s *Store, max int64) (*Cache, error) {
-	c := &Cache{dir: s.path("cache"), max: max, reserve: s.reserve, now: s.cfg.Now, inUse: map[*CachedFile]int{}}
-	last := s.path("tmp", randomName())
-	if err := durable.Rename(c.dir, last); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	c := &Cache{store: s, dir: s.path("cache"), max: max, log: quietlog.Omit(s.log), inUse: map[*CachedFile]int{}}
+	if err := os.Mkdir(c.dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("blob cache: %w", err)
 	}
-	if err := os.MkdirAll(c.dir, 0o755); err != nil {
-		return nil, fmt.Errorf("blob cache: %w", err)
+	if err := c.deleteLeftovers(); err != nil {
+		c.log.Warn("cannot empty the download cache directory", "path", c.dir, "err", err)
 	}
-	c.working.Go(func() { _ = os.RemoveAll(last) }) // else the next start does
 	return c, nil
 }
 
@@ -77,6 +75,7 @@ func (c *Cache) Close() {
 	c.closed = true
 	c.mu.Unlock()
 	c.working.Wait()
+	c.kept.CloseIdle()
 }
 
 // Use returns the file for a key, or nil if there is none. The file may be incomplete. The caller must call Release.
@@ -97,9 +96,8 @@ func (c *Cache) Create(layout CacheLayout) *CachedFile {
 	defer c.mu.Unlock()
 	f, ok := c.files.Get(layout.Key)
 	if !ok {
-		c.serial++
-		name := fmt.Sprintf("%s.%d.%s", layout.Key.Digest, c.serial, layout.Key.Form)
-		f = &CachedFile{c: c, layout: layout, path: filepath.Join(c.dir, name), blocks: make([]cachedBlock, layout.Blocks)}
+		path := filepath.Join(c.dir, cacheFileName(layout.Key, rand.Uint64()))
+		f = &CachedFile{c: c, layout: layout, path: path, kept: c.kept.File(path), blocks: make([]cachedBlock, layout.Blocks)}
 		c.files.Put(layout.Key, f, 0)
 	}
 	c.inUse[f]++
@@ -156,6 +154,13 @@ func (c *Cache) Bytes() int64 {
 	return c.bytes
 }
 
+// Evicted returns the total size of the files that were deleted to make room for others.
+func (c *Cache) Evicted() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.evicted
+}
+
 // InUse returns the number of files that are being read or filled.
 func (c *Cache) InUse() int {
 	c.mu.Lock()
@@ -173,19 +178,21 @@ func (c *Cache) committed() (n int64) {
 	return n
 }
 
-// allocate deletes idle files until n more bytes fit, and adds them to the size of f. It reports false if they don't fit.
-func (c *Cache) allocate(f *CachedFile, n int64) bool {
+// allocate deletes idle files until n more bytes fit into capacity, and adds them to the size of f. It reports false if they don't
+// fit.
+func (c *Cache) allocate(f *CachedFile, n, capacity int64) bool {
 	c.deleting.Lock()
 	defer c.deleting.Unlock()
 	c.deleteDropped()
 	c.mu.Lock()
-	c.dropIdle(c.bytes + n - c.max)
+	excess := c.bytes + n - capacity
+	c.evicted += excess - c.dropIdle(excess)
 	c.mu.Unlock()
 	c.deleteDropped()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if f.dropped || c.bytes+n > c.max {
+	if f.dropped || c.bytes+n > capacity {
 		return false
 	}
 	c.bytes += n

@@ -88,17 +88,14 @@ func has(t *testing.T, c *blobstore.Cache, b []byte) bool {
 		return false
 	}
 	defer f.Release()
-	file, err := f.Open()
-	if err != nil {
-		return false
-	}
-	defer file.Close()
 	for i := range layout.Blocks {
-		off, size, err := f.Locate(file, i)
+		block, err := f.Locate(i, time.Now())
 		if err != nil {
 			return false
 		}
-		if got, _ := io.ReadAll(io.NewSectionReader(file, off, int64(size))); !bytes.Equal(got, blockOf(b, i)) {
+		got, _ := io.ReadAll(io.NewSectionReader(block.File, block.Off, int64(block.Size)))
+		block.Release()
+		if !bytes.Equal(got, blockOf(b, i)) {
 			t.Errorf("block %d has wrong bytes", i)
 		}
 	}
@@ -246,10 +243,11 @@ func TestCacheDiskFailed(t *testing.T) {
 		s, c := openCache(t, 1000)
 		dir := filepath.Join(s.Dir(), "cache")
 		os.Remove(dir)
-		if _, err := fill(c, raw(1, 100)); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("a write without the directory = %v, want ErrNotExist", err)
+		os.WriteFile(dir, []byte("not a directory"), 0o644)
+		if _, err := fill(c, raw(1, 100)); err == nil {
+			t.Error("a write without the directory succeeded")
 		}
-		os.Mkdir(dir, 0o755)
+		os.Remove(dir)
 		if _, err := fill(c, raw(2, 100)); !errors.Is(err, catalog.ErrFull) {
 			t.Errorf("a write right after that = %v, want ErrFull", err)
 		}
@@ -288,10 +286,6 @@ func TestCacheNoticesChangedFiles(t *testing.T) {
 		f.Reserve(0, 3)
 		f.Append(0, blockOf(b, 0))
 		change(onlyFile(t, s))
-		if file, err := f.Open(); err == nil {
-			file.Close()
-			t.Errorf("%s: Open succeeded", name)
-		}
 		if err := f.Append(1, blockOf(b, 1)); err == nil || f.Has(0, 1) {
 			t.Errorf("%s: Append = %v, want an error and no blocks", name, err)
 		}
@@ -299,6 +293,10 @@ func TestCacheNoticesChangedFiles(t *testing.T) {
 		awaitFiles(t, s, "cache", 0)
 		if mustFill(t, c, b); !has(t, c, b) {
 			t.Errorf("%s: the file was not cached again", name)
+		}
+		change(onlyFile(t, s))
+		if has(t, c, b) {
+			t.Errorf("%s: a reader accepted the file", name)
 		}
 	}
 }
@@ -319,22 +317,25 @@ func TestCacheVerifiesOldBlocks(t *testing.T) {
 
 		f := c.Use(layoutOf(b).Key)
 		defer f.Release()
-		file, err := f.Open()
-		if err != nil {
-			t.Fatal(err)
+		locate := func() error {
+			block, err := f.Locate(0, time.Now())
+			if err == nil {
+				block.Release()
+			}
+			return err
 		}
-		defer file.Close()
-		flipByte(t, path) // after Open, so that only the checksum shows it
+		flipByte(t, path)
+		f.AcceptAttributes() // as after a fault of the disk, which only the checksum shows
 		time.Sleep(15 * time.Minute)
-		if _, _, err := f.Locate(file, 0); err != nil {
+		if err := locate(); err != nil {
 			t.Errorf("Locate 15 minutes after the last check = %v, want no new check", err)
-		}
-		time.Sleep(time.Second)
-		if _, _, err := f.Locate(file, 0); err == nil {
-			t.Error("Locate accepted a corrupt block more than 15 minutes after its last check")
 		}
 		if _, err := f.ReadBlock(make([]byte, blockSize), 0); err == nil {
 			t.Error("ReadBlock accepted a corrupt block")
+		}
+		time.Sleep(time.Second)
+		if locate() == nil {
+			t.Error("Locate accepted a corrupt block more than 15 minutes after its last check")
 		}
 	})
 }

@@ -18,6 +18,15 @@ import (
 // TrustTime is how long bytes may be sent after they were verified. It can be long, because disks fail slowly.
 const TrustTime = 15 * time.Minute
 
+// settleTime returns how long after a write the timestamps of a file may still hide another write. Most file systems advance them with
+// the tick of the kernel, but some only every two seconds.
+func settleTime(file os.FileInfo) time.Duration {
+	if file.ModTime().Nanosecond() == 0 {
+		return 2 * time.Second
+	}
+	return 50 * time.Millisecond
+}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // errNotCached means that a CachedFile cannot provide a block, so the caller has to create it again.
@@ -34,10 +43,14 @@ type CacheLayout struct {
 
 // A CachedFile stores some or all blocks of a form, in the order of their arrival. Their positions and checksums are in memory. It
 // is safe for concurrent use.
+//
+// Other programs may change the file at any time. Its attributes reveal that, except around the cache's own writes. So a block is
+// trusted only if it was verified well after the last write, or after the download that needs it began.
 type CachedFile struct {
 	c      *Cache
 	layout CacheLayout
 	path   string
+	kept   *KeptFile
 
 	appending sync.Mutex // held by Append
 	writing   sync.Mutex // held while the file is written or deleted
@@ -48,6 +61,7 @@ type CachedFile struct {
 	size     int64       // bytes, including a running write
 	reserved int64       // bytes that are still to come
 	info     os.FileInfo // after the last write; nil during a write
+	written  time.Time   // when the last write ended
 	dropped  bool
 }
 
@@ -55,8 +69,8 @@ type cachedBlock struct {
 	off     int64
 	size    int // 0 if the block is not stored
 	crc     uint32
-	checked time.Time
-	wanted  bool // it is reserved, and not stored yet
+	checked time.Time // when its last verification began
+	wanted  bool      // it is reserved, and not stored yet
 }
 
 // Release ends one use of the file. After the last one, its reservations end and it may be evicted.
@@ -98,20 +112,30 @@ func (f *CachedFile) Has(first, end int) bool {
 func (f *CachedFile) Reserve(first, end int) bool {
 	c := f.c
 	c.mu.Lock()
-	n, fits := f.roomFor(first, end)
+	n, fits := f.roomFor(first, end, c.max)
 	c.mu.Unlock()
 	if !fits || n == 0 {
 		return fits
 	}
-	space, err := c.reserve(ForCache, n)
+	capacity, err := c.capacity()
 	if err != nil {
+		c.pauseCaching(err)
 		return false
 	}
-	space.release() // Append reserves each block, so that a slow download doesn't keep the space from pushes
+	if f.reserveWithin(first, end, capacity) {
+		return true
+	}
+	if capacity < c.max {
+		c.log.Warn("the disk is too full to cache a download", "path", c.dir)
+	}
+	return false
+}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if n, fits = f.roomFor(first, end); !fits {
+func (f *CachedFile) reserveWithin(first, end int, capacity int64) bool {
+	f.c.mu.Lock()
+	defer f.c.mu.Unlock()
+	n, fits := f.roomFor(first, end, capacity)
+	if !fits {
 		return false
 	}
 	f.reserved += n
@@ -122,7 +146,7 @@ func (f *CachedFile) Reserve(first, end int) bool {
 }
 
 // roomFor returns how many more bytes the file has to reserve for some blocks, and whether it may. The caller holds c.mu.
-func (f *CachedFile) roomFor(first, end int) (n int64, fits bool) {
+func (f *CachedFile) roomFor(first, end int, capacity int64) (n int64, fits bool) {
 	c := f.c
 	if f.dropped || c.closed || time.Since(c.failed) < unfitFor {
 		return 0, false
@@ -133,7 +157,7 @@ func (f *CachedFile) roomFor(first, end int) (n int64, fits bool) {
 		}
 	}
 	n = min(n, f.layout.Size-f.size-f.reserved)
-	if n > 0 && c.committed()+n > c.max {
+	if n > 0 && c.committed()+n > capacity {
 		return n, false
 	}
 	return max(n, 0), true
@@ -186,25 +210,21 @@ func (f *CachedFile) Append(i int, data []byte) error {
 }
 
 func (f *CachedFile) append(i int, data []byte) error {
-	c, n := f.c, int64(len(data))
-	if !c.allocate(f, n) {
+	c := f.c
+	capacity, err := c.capacity()
+	if err == nil && !c.allocate(f, int64(len(data)), capacity) {
 		return catalog.ErrFull
 	}
-	space, err := c.reserve(ForCache, n)
-	if err != nil {
-		f.Discard() // the disk needs the space for other data
-		return err
+	if err == nil {
+		err = f.write(i, data)
 	}
-	defer space.release()
-	err = f.write(i, data)
 	if err == nil {
 		return nil
 	}
-	if !errors.Is(err, errNotCached) {
-		c.mu.Lock()
-		c.failed = time.Now()
-		c.mu.Unlock()
+	if errors.Is(err, errNotCached) {
+		return f.reject(err)
 	}
+	c.pauseCaching(err)
 	f.Discard()
 	return err
 }
@@ -221,82 +241,105 @@ func (f *CachedFile) write(i int, data []byte) error {
 	if dropped {
 		return errNotCached
 	}
-	file, err := os.OpenFile(f.path, os.O_CREATE|os.O_WRONLY, 0o644)
+	begun := time.Now()
+	file, err := f.openForAppend(before)
 	if err != nil {
 		return err
 	}
-	if !unchanged(file, before) {
-		file.Close()
-		return errNotCached
-	}
-	crc := crc32.Checksum(data, castagnoli)
-	_, err = file.WriteAt(data, off)
+	_, err = file.Write(data)
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	after, err := os.Stat(f.path) // Windows may update the time when the file is closed
-	if err != nil {
-		return err
+	after, err := os.Lstat(f.path) // Windows may update the time when the file is closed
+	if err != nil || after.Size() != off+int64(len(data)) {
+		return errNotCached
 	}
+	crc := crc32.Checksum(data, castagnoli)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f.info = after
-	f.blocks[i] = cachedBlock{off: off, size: len(data), crc: crc, checked: c.now()}
+	f.info, f.written = after, time.Now()
+	f.blocks[i] = cachedBlock{off: off, size: len(data), crc: crc, checked: begun}
 	f.stored++
 	return nil
 }
 
-// unchanged reports whether an open file still matches info, or info is nil.
-func unchanged(file *os.File, info os.FileInfo) bool {
-	if info == nil {
-		return true
+// openForAppend creates the file, or opens it if it still matches the attributes after the last write. Appending cannot leave a gap of
+// zeros if another program truncates the file.
+func (f *CachedFile) openForAppend(last os.FileInfo) (*os.File, error) {
+	if last == nil {
+		return os.OpenFile(f.path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o644)
 	}
-	now, err := file.Stat()
-	return err == nil && SameFile(info, now)
-}
-
-// Open opens the file for reading. It fails if another program has changed or deleted the file.
-func (f *CachedFile) Open() (*os.File, error) {
-	file, err := durable.Open(f.path)
-	if err != nil {
-		return nil, err
-	}
-	info := f.lastInfo()
-	if !unchanged(file, info) && f.lastInfo() == info { // else the cache itself has written to the file meanwhile
-		file.Close()
+	if now, err := os.Lstat(f.path); err != nil || !SameFile(last, now) {
 		return nil, errNotCached
 	}
-	return file, nil
+	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errNotCached
+	}
+	return file, err
 }
 
-func (f *CachedFile) lastInfo() os.FileInfo {
-	f.c.mu.Lock()
-	defer f.c.mu.Unlock()
-	return f.info
-}
-
-// Locate returns the position of block i in file, which is the result of Open. It first verifies the block if it has not been
-// verified within TrustTime.
-func (f *CachedFile) Locate(file *os.File, i int) (off int64, size int, err error) {
+// Locate returns block i for a download that began at since. It verifies the block first, unless it is trusted. If another program
+// has changed or deleted the file, Locate discards it and fails.
+func (f *CachedFile) Locate(i int, since time.Time) (FileBlock, error) {
 	b, err := f.block(i)
 	if err != nil {
-		return 0, 0, err
+		return FileBlock{}, err
 	}
-	now := f.c.now()
-	if now.Sub(b.checked) <= TrustTime {
-		return b.off, b.size, nil
+	last, written := f.lastWrite()
+	file, info, err := f.kept.Acquire()
+	if err != nil {
+		return FileBlock{}, f.reject(err)
 	}
-	sum := crc32.New(castagnoli)
-	if _, err := io.Copy(sum, io.NewSectionReader(file, b.off, int64(b.size))); err != nil {
-		return 0, 0, err
+	latest, _ := f.lastWrite()
+	atRest := last != nil && latest == last // the cache itself has not written meanwhile
+	settled := atRest && b.checked.Sub(written) > settleTime(last)
+	trusted := time.Since(b.checked) <= TrustTime && (settled || b.checked.After(since))
+	switch {
+	case atRest && !SameFile(last, info):
+		err = errNotCached
+	case !trusted:
+		err = f.verify(file, i, b)
+	}
+	if err != nil {
+		f.kept.Release()
+		return FileBlock{}, f.reject(err)
+	}
+	return FileBlock{KeptFile: f.kept, File: file, Off: b.off, Size: b.size}, nil
+}
+
+func (f *CachedFile) lastWrite() (os.FileInfo, time.Time) {
+	f.c.mu.Lock()
+	defer f.c.mu.Unlock()
+	return f.info, f.written
+}
+
+var verifyBuffers = sync.Pool{New: func() any { return new([128 << 10]byte) }}
+
+// verify compares b, which is block i, with its checksum.
+func (f *CachedFile) verify(file *os.File, i int, b cachedBlock) error {
+	buffer := verifyBuffers.Get().(*[128 << 10]byte)
+	defer verifyBuffers.Put(buffer)
+	begun, sum := time.Now(), crc32.New(castagnoli)
+	if _, err := io.CopyBuffer(sum, io.NewSectionReader(file, b.off, int64(b.size)), buffer[:]); err != nil {
+		return err
 	}
 	if sum.Sum32() != b.crc {
-		return 0, 0, errNotCached
+		return errNotCached
 	}
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
-	f.blocks[i].checked = now
-	return b.off, b.size, nil
+	f.blocks[i].checked = begun
+	return nil
+}
+
+// reject discards a file that cannot be read or has changed, and returns err.
+func (f *CachedFile) reject(err error) error {
+	if !f.Dropped() {
+		f.c.log.Warn("discarded a file of the download cache", "path", f.path, "err", err)
+		f.Discard()
+	}
+	return err
 }
 
 // ReadBlock reads block i into buf, which is large enough, and verifies it.
@@ -305,11 +348,11 @@ func (f *CachedFile) ReadBlock(buf []byte, i int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := durable.Open(f.path)
+	file, _, err := f.kept.Acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer f.kept.Release()
 	data := buf[:b.size]
 	if _, err := file.ReadAt(data, b.off); err != nil {
 		return nil, err
@@ -352,6 +395,10 @@ func (f *CachedFile) Discard() {
 func (f *CachedFile) delete() error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
+	f.kept.Retire()
+	if info, err := os.Lstat(f.path); err == nil && !info.Mode().IsRegular() {
+		return nil // someone has put something else in its place
+	}
 	if err := durable.Remove(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -2,6 +2,7 @@ package blobstore
 
 import (
 	"errors"
+	"slices"
 
 	"symkeep/internal/catalog"
 )
@@ -27,6 +28,20 @@ type essential interface {
 	ShrinkIdle(n int64)
 }
 
+// A movable cache may be on another disk. It then follows the usage of that disk, and is no help if the store needs space.
+type movable interface {
+	onOtherDisk() bool
+	shrinkForOwnDisk()
+}
+
+// cachesOnDisk returns the caches that share the disk with the store. The caller has locked s.evicting.
+func (s *Store) cachesOnDisk() []Evictable {
+	return slices.DeleteFunc(slices.Clone(s.caches), func(c Evictable) bool {
+		m, ok := c.(movable)
+		return ok && m.onOtherDisk()
+	})
+}
+
 // On a nearly full disk, an essential cache keeps a small part of the disk, so that the node does not make its files for each request.
 const (
 	keptShare = 0.005
@@ -37,13 +52,18 @@ const (
 func (s *Store) ShrinkCaches() {
 	s.evicting.Lock()
 	defer s.evicting.Unlock()
+	for _, c := range s.caches {
+		if m, ok := c.(movable); ok && m.onOtherDisk() {
+			m.shrinkForOwnDisk()
+		}
+	}
 	sp, err := s.Space()
 	if err != nil {
 		return
 	}
 	kept := min(maxKept, int64(keptShare*float64(sp.Used+sp.Avail)))
 	var freed int64
-	for _, c := range s.caches {
+	for _, c := range s.cachesOnDisk() {
 		excess, before := sp.Excess(ForCache)-freed, c.Bytes()
 		if e, ok := c.(essential); ok {
 			e.ShrinkIdle(min(excess, before-kept))
@@ -79,7 +99,7 @@ func (s *Store) reclaim(use Use, n int64) (*reservation, error) {
 
 // cachedBytes returns the size of all caches. The caller has locked s.evicting.
 func (s *Store) cachedBytes() (n int64) {
-	for _, c := range s.caches {
+	for _, c := range s.cachesOnDisk() {
 		n += c.Bytes()
 	}
 	return n
@@ -87,7 +107,7 @@ func (s *Store) cachedBytes() (n int64) {
 
 // evict deletes at least n bytes of the caches, or all. The caller has locked s.evicting.
 func (s *Store) evict(n int64) {
-	for _, c := range s.caches {
+	for _, c := range s.cachesOnDisk() {
 		if part := min(n, c.Bytes()); part > 0 {
 			c.Shrink(part)
 			n -= part

@@ -5,12 +5,16 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // TestNginx: through a cache a push is seen at once, and a debugger that asks while two of
@@ -86,5 +90,48 @@ func findsInLargeLog(t *testing.T, url, key string) {
 	}
 	if name := filepath.Base(key); got.status != http.StatusOK || !bytes.Contains(got.body, []byte(name)) {
 		t.Errorf("page Find = %d, want 200 and %s:\n%s", got.status, name, tail(got.body, 1000))
+	}
+}
+
+// TestNginxFetchesOneCopyPerForm lets ten clients with different headers request a file while nginx is still fetching it.
+func TestNginxFetchesOneCopyPerForm(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, 1, nil).nodes[0]
+	file := makeSym(t, t.TempDir(), "crowd", 2<<20)
+	want, _ := os.ReadFile(file.path)
+	var path string
+	for path = range keysOf(t, mustPush(t, n.url(), "crowd", file.path)) {
+	}
+	link := newValve(t, n.http, 100<<10)
+	url, _ := startNginx(t, slices.Repeat([]*node{{http: link.addr}}, 3), nil)
+	sent := func() (total float64) {
+		_, rest, _ := strings.Cut(string(curl(t, n.url()+"/metrics").body), "\nsymkeep_http_sent_bytes_total ")
+		fmt.Sscan(rest, &total)
+		return total
+	}
+	if got := curl(t, url+path, "-I"); got.status != http.StatusOK || sent() > 0 {
+		t.Errorf("HEAD = %d, and the node has sent %.0f bytes, want 200 and none", got.status, sent())
+	}
+
+	var clients sync.WaitGroup
+	for _, spelling := range []string{"gzip", "gzip, deflate", "deflate, gzip, br, zstd", "GZIP;q=0.5", "x-gzip", "", "identity", "br", "gzip;q=0", "*"} {
+		clients.Go(func() {
+			got := curl(t, url+path, "--compressed", "-H", "Accept-Encoding: "+spelling)
+			if !bytes.Equal(got.body, want) {
+				t.Errorf("GET with %q = %d with %d bytes, want the file", spelling, got.status, len(got.body))
+			}
+			if wantGzip := strings.Contains(strings.ToLower(spelling), "gzip") && spelling != "gzip;q=0"; (got.header.Get("Content-Encoding") == "gzip") != wantGzip {
+				t.Errorf("GET with %q has the headers %v", spelling, got.header)
+			}
+		})
+	}
+	<-link.reached
+	time.Sleep(time.Second) // for the others to arrive; the result must be the same if they are late
+	link.open()
+	clients.Wait()
+	curl(t, url+path, "--compressed", "-H", "Range: bytes=5-").want(t, "a resumed download", http.StatusPartialContent, want[5:])
+	total := sent()
+	if gzipped := curl(t, n.url()+path, "-H", "Accept-Encoding: gzip").body; int(total) != len(want)+len(gzipped) {
+		t.Errorf("the node has sent %.0f bytes, want %d and %d", total, len(want), len(gzipped))
 	}
 }

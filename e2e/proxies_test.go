@@ -196,6 +196,11 @@ func startNginx(t testing.TB, nodes []*node, cert *certificate, directives ...st
 	if cert != nil {
 		text = strings.NewReplacer("#listen 443 ", "listen "+tls+" ", "#ssl_", "ssl_", "/etc/nginx/symbols.crt", cert.cert, "/etc/nginx/symbols.key", cert.key).Replace(text)
 	}
+	for _, directive := range directives {
+		if strings.HasPrefix(directive, "proxy_ignore_headers ") { // a location that has this directive doesn't inherit it
+			text = strings.Replace(text, "proxy_ignore_headers ", directive+" proxy_ignore_headers ", 1)
+		}
+	}
 	path := filepath.Join(dir, "nginx.conf")
 	text = "daemon off; master_process off; pid " + path + ".pid; error_log " + path + ".log;\nevents {}\nhttp { access_log off;\n" + strings.Join(directives, "\n") + text + "}\n"
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {

@@ -18,9 +18,20 @@ import (
 
 // A server is what a load is put on.
 type server struct {
+	*process
 	name string
 	addr string // host:port
-	stop func()
+}
+
+// cpuSeconds returns the CPU time of the server and its running children, which are the workers of nginx.
+func (s *server) cpuSeconds() (float64, error) {
+	total, err := s.busy()
+	for _, child := range s.children() {
+		if seconds, err := cpuClock(child.PID); err == nil { // else it has just ended
+			total += seconds
+		}
+	}
+	return total, err
 }
 
 // startNginx serves the files under root the way a static server is set up for speed:
@@ -67,7 +78,7 @@ http {
 	if err != nil {
 		return nil, err
 	}
-	s := &server{"nginx", fmt.Sprintf("127.0.0.1:%d", port), p.stop}
+	s := &server{p, "nginx", fmt.Sprintf("127.0.0.1:%d", port)}
 	return s, p.await(ctx, "http://"+s.addr+"/", func(*http.Response) bool { return true })
 }
 

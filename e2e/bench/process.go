@@ -154,13 +154,20 @@ func (p *process) busy() (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Ticks are too coarse for short steps, so this reads the clock that clock_getcpuclockid(3) returns.
-	var own unix.Timespec
-	if err := unix.ClockGettime(int32(^proc.PID<<3|2), &own); err != nil {
+	own, err := cpuClock(proc.PID)
+	if err != nil {
 		return 0, fmt.Errorf("processor time of %s: %w", p.name, err)
 	}
 	s, err := proc.Stat()
-	return time.Duration(own.Nano()).Seconds() + float64(s.CUTime+s.CSTime)/ticksPerSecond, err
+	return own + float64(s.CUTime+s.CSTime)/ticksPerSecond, err
+}
+
+// cpuClock returns the CPU time of one process in seconds. Ticks are too coarse for short steps, so it reads the clock that
+// clock_getcpuclockid(3) returns.
+func cpuClock(pid int) (float64, error) {
+	var own unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|2), &own)
+	return time.Duration(own.Nano()).Seconds(), err
 }
 
 // awaitIdle waits until the process has no child and uses less than a tenth of a processor, but for at most a second.

@@ -27,24 +27,26 @@ type job struct {
 	files []*file // by path, if the answers are unpacked
 }
 
-// serve compares the rates of a node with nginx, which serves copies of the node's answers.
+// serve compares the rates and CPU times of a node with nginx, which serves copies of the node's answers.
 func serve(ctx context.Context, cfg config, t *table) error {
 	src, root := filepath.Join(cfg.dir, "files"), filepath.Join(cfg.dir, "www")
 	if err := makeDirs(src, root); err != nil {
 		return err
 	}
-	jobs, err := makeJobs(src)
+	jobs, large, err := makeJobs(src)
 	if err != nil {
 		return err
 	}
-	if jobs = slices.DeleteFunc(jobs, func(j job) bool { return !strings.Contains(j.work, cfg.work) }); len(jobs) == 0 {
+	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !strings.Contains(j.work, cfg.work) })
+	withRanges := strings.Contains(rangesWork, cfg.work)
+	if len(jobs) == 0 && !withRanges {
 		return fmt.Errorf("no line contains %q: leave out -work to see all lines", cfg.work)
 	}
 	n, err := startNode(ctx, cfg, "node", "")
 	if err != nil {
 		return err
 	}
-	defer n.stop()
+	defer func() { n.stop() }() // smallRanges restarts it
 	if err := n.push(ctx, src); err != nil {
 		return err
 	}
@@ -53,14 +55,17 @@ func serve(ctx context.Context, cfg config, t *table) error {
 		return err
 	}
 	defer nginx.stop()
-	servers := []*server{{name: "symkeep", addr: n.addr}, nginx}
+	servers := []*server{{n.process, "symkeep", n.addr}, nginx}
 	for _, j := range jobs {
 		if err := j.copyAnswers(ctx, n, root); err != nil {
 			return err
 		}
 		settle()
+		var cpu [2][]float64
 		rates, err := inPairs(pairsPerRound*cfg.rounds, func(_, i int) (float64, error) {
-			return shoot(ctx, cfg.dir, servers[i], j.load, j.paths, cfg.shot)
+			result, err := shoot(ctx, cfg.dir, servers[i], j.load, j.paths, cfg.shot)
+			cpu[i] = append(cpu[i], result.cpu)
+			return result.rate, err
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", j.work, err)
@@ -70,17 +75,25 @@ func serve(ctx context.Context, cfg config, t *table) error {
 			values: []value{{"symkeep", median(rates[0]), "requests/s"}, {"nginx", median(rates[1]), "requests/s"}},
 			ratios: []ratio{{"the rate of nginx", rates[0], rates[1]}},
 		})
+		t.add(line{
+			work:   j.work + ", CPU time",
+			values: []value{{"symkeep", median(cpu[0]), "µs per request"}, {"nginx", median(cpu[1]), "µs per request"}},
+			ratios: []ratio{{"nginx's requests per CPU second", cpu[1], cpu[0]}},
+		})
 	}
-	return nil
+	if !withRanges {
+		return nil
+	}
+	return smallRanges(ctx, cfg, t, n, large)
 }
 
-// makeJobs writes the files that the jobs request.
-func makeJobs(dir string) ([]job, error) {
+// makeJobs writes the files that the jobs request. It also returns the largest one.
+func makeJobs(dir string) ([]job, *file, error) {
 	small, noSmall := makeSmallFiles(dir)
 	mid, noMid := makeFile(filepath.Join(dir, "mid.debug"), 5<<19, code(100)) // packs to about 1 MiB
 	large, noLarge := makeFile(filepath.Join(dir, "large.debug"), 50<<20, code(300))
 	if err := errors.Join(noSmall, noMid, noLarge); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	return []job{
 		{"miss", load{conns: 16, missed: true}, missingPaths(1024), nil},
@@ -88,7 +101,7 @@ func makeJobs(dir string) ([]job, error) {
 		{"1 MiB as a cabinet", load{conns: 4}, []string{mid.cabinet()}, nil},
 		{"1 MiB with gzip", load{conns: 4, gzip: true}, debuginfoPaths(mid), nil},
 		{"unpacked file of 50 MiB, from the cache", load{conns: 4}, debuginfoPaths(large), []*file{large}},
-	}, nil
+	}, large, nil
 }
 
 func makeDirs(dirs ...string) error {

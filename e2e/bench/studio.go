@@ -68,7 +68,7 @@ func checkRoomForCache(dir string, n int64) error {
 
 // cachedDownloads measures the line of the serve part for a large cached file.
 func cachedDownloads(ctx context.Context, cfg config, t *table) error {
-	cfg.work = "50 MiB"
+	cfg.work = "50 MiB, from the cache"
 	return serve(ctx, cfg, t)
 }
 

@@ -44,33 +44,44 @@ var (
 	reSock = regexp.MustCompile(`Socket errors: (.*)`)
 )
 
-// shoot puts a load on a server for a while and returns requests per second.
-func shoot(ctx context.Context, dir string, s *server, l load, paths []string, d time.Duration) (float64, error) {
+// A shot is the result of one load.
+type shot struct {
+	rate float64 // requests per second
+	cpu  float64 // of the server, in µs per request
+}
+
+// shoot puts a load on a server for a while.
+func shoot(ctx context.Context, dir string, s *server, l load, paths []string, d time.Duration) (shot, error) {
 	lua, list := filepath.Join(dir, "paths.lua"), filepath.Join(dir, "paths.txt")
 	if err := os.WriteFile(lua, []byte(script), 0o644); err != nil {
-		return 0, err
+		return shot{}, err
 	}
 	if err := os.WriteFile(list, []byte(strings.Join(paths, "\n")+"\n"), 0o644); err != nil {
-		return 0, err
+		return shot{}, err
 	}
 	mode := "plain"
 	if l.gzip {
 		mode = "gzip"
 	}
+	before, err := s.cpuSeconds()
+	if err != nil {
+		return shot{}, err
+	}
 	out, err := exec.CommandContext(ctx, "wrk", "-t", strconv.Itoa(min(2, l.conns)), "-c", strconv.Itoa(l.conns),
 		"-d", fmt.Sprintf("%.0fs", d.Seconds()), "--timeout", "30s", "-s", lua, "http://"+s.addr, "--", list, mode).CombinedOutput()
 	if err != nil {
-		return 0, fmt.Errorf("wrk on %s: %w: %s", s.name, err, out)
+		return shot{}, fmt.Errorf("wrk on %s: %w: %s", s.name, err, out)
 	}
 	text := string(out)
 	done, bad := field(reDone, text), field(reBad, text)
 	if m := reSock.FindString(text); m != "" {
-		return 0, fmt.Errorf("wrk on %s: %s", s.name, m)
+		return shot{}, fmt.Errorf("wrk on %s: %s", s.name, m)
 	}
 	if done == 0 || l.missed && bad != done || !l.missed && bad > 0 {
-		return 0, fmt.Errorf("wrk on %s: %.0f answers, of them %.0f neither 2xx nor 3xx, for %s and so on", s.name, done, bad, paths[0])
+		return shot{}, fmt.Errorf("wrk on %s: %.0f answers, of them %.0f neither 2xx nor 3xx, for %s and so on", s.name, done, bad, paths[0])
 	}
-	return field(reRate, text), nil
+	after, err := s.cpuSeconds()
+	return shot{rate: field(reRate, text), cpu: 1e6 * (after - before) / done}, err
 }
 
 func field(re *regexp.Regexp, text string) float64 {

@@ -90,8 +90,8 @@ func (s Server) windbg() Guide {
 }
 
 func (s Server) gdb() Guide {
-	return Guide{ID: "gdb", Program: "gdb, elfutils, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod())},
-		Note: "gdb asks in each session whether it may use the server. To skip this prompt, add “set debuginfod enabled on” to ~/.gdbinit."}
+	return Guide{ID: "gdb", Program: "gdb, elfutils, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " DEBUGINFOD_RETRY_LIMIT=0"},
+		Note: "The retry limit keeps elfutils from caching a corrupt file if a download is interrupted. gdb asks in each session whether it may use the server. To skip this prompt, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
 // xcode follows the description of the com.apple.DebugSymbols defaults in lldb's page "Symbols on macOS".

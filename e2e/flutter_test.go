@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"symkeep/internal/api"
@@ -137,5 +138,36 @@ func TestFlutter(t *testing.T) {
 
 	if r := symkeep(t, "check", app.iosSymbols); !regexp.MustCompile(`App\.framework\.dSYM`).MatchString(r.stdout + r.stderr) {
 		t.Errorf("the advice for iOS does not name the dSYM:\n%s%s", r.stdout, r.stderr)
+	}
+}
+
+// Crashlytics shows no header, and for iOS no linked addresses either.
+func TestFlutterInCrashlytics(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	sdk, otherDir := needCached(t, "dart"), t.TempDir()
+	app := buildDartApp(t, dir, "1", "", "empty cart")
+	n := newCluster(t, 1, nil).nodes[0]
+	// A build with more data stands for another architecture, whose code also starts at another address.
+	buildDartApp(t, otherDir, "1", "", strings.Repeat("long message ", 2000))
+	command(t, sdk+"/bin/utils/gen_snapshot", "--snapshot_kind=app-aot-elf", "--elf="+otherDir+"/libapp.so", "--dwarf-stack-traces",
+		"--save-debugging-info="+app.symbols+"/app.android-arm64.symbols", otherDir+"/app.dill")
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "android", "--version", "1", app.symbols)
+	var android string
+	for _, m := range regexp.MustCompile(`(#\d+) abs \w+ (.*)`).FindAllStringSubmatch(app.trace, -1) {
+		android += fmt.Sprintf("       at .    %s abs 0 %s(.java)\n", m[1], m[2])
+	}
+
+	library := filepath.Join(dir, "App") // it has the same ID as the ELF file
+	command(t, sdk+"/bin/utils/gen_snapshot", "--snapshot_kind=app-aot-macho-dylib", "--macho="+library, "--dwarf-stack-traces", dir+"/app.dill")
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "ios", "--version", "1", library)
+	ios := "Fatal Exception: FlutterError\n"
+	for i, m := range regexp.MustCompile(`(#\d+ abs \w+) .*(_kDart.*)`).FindAllStringSubmatch(command(t, sdk+"/bin/dartaotruntime", library).stderr, -1) {
+		ios += fmt.Sprintf("%d  ???        0x0 (null).    %s %s\n", i, m[1], m[2])
+	}
+	for product, text := range map[string]string{"android": android, "ios": ios} {
+		if got, certain := symbolicatedCalls(t, n, text, "--product", product, "--version", "1"); !slices.Equal(got, app.calls) || !certain {
+			t.Errorf("calls on %s = %q, certain %t, want %q", product, got, certain, app.calls)
+		}
 	}
 }

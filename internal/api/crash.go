@@ -83,6 +83,9 @@ type CrashModule struct {
 	File string `json:"file,omitempty"`
 	// Timestamp is from the header of a Windows image. It selects the build of a module without keys. 0 if the report does not tell.
 	Timestamp uint32 `json:"timestamp,omitempty"`
+	// Anchor is a linked address within its code that belongs to no function: the header of Dart's instructions. It selects among the
+	// builds of a module without keys. 0 if the report does not tell.
+	Anchor Hex `json:"anchor,omitempty"`
 	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
 	Managed bool `json:"managed,omitempty"`
 	// Unloaded says that the process had unloaded it before the dump, so its frames are guesses.

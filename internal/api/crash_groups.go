@@ -70,6 +70,8 @@ type Signature struct {
 	Frame  int    `json:"frame"`           // number of the first of them
 	Place  string `json:"place,omitempty"` // its file and line, such as cart.c:9
 	Guess  string `json:"guess,omitempty"` // why the signature may be wrong
+	// ThreadGuessed says that the report does not prove which thread has crashed.
+	ThreadGuessed bool `json:"thread_guessed,omitempty"`
 	// Within is the innermost own call, if the signature skips it as a handler or as shared code.
 	Within string `json:"within,omitempty"`
 	// Blocked says where the threads of a hang are, or else the threads that wait for a lock.

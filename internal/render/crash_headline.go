@@ -106,7 +106,7 @@ func describeLocation(s api.Stacks) string {
 	}
 	// The signature may blame a blocked thread, although the headline shows the crashing thread's own assertion or panic.
 	blamesOtherThread := sig.Cause == api.CauseHang && s.Info.Cause.Kind != api.CauseHang
-	if !f.Certain() || blamesOtherThread || s.Info.IsDelayed() {
+	if !f.Certain() || blamesOtherThread || s.Info.IsDelayed() || sig.ThreadGuessed {
 		text += " [guess]"
 	}
 	return text

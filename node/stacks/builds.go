@@ -96,6 +96,11 @@ func (j *job) identify(ctx context.Context, index int) error {
 	if m.Timestamp != 0 {
 		return j.identifyByStamp(ctx, m, names, fit, len(packages))
 	}
+	if j.crash.Version != "" {
+		if fit, err = j.buildsWithAnchor(ctx, m, fit); err != nil {
+			return err
+		}
+	}
 	needsVersion := j.crash.Version == "" && slices.ContainsFunc(fit, func(b build) bool { return b.first.Version != "" })
 	hasKeys := slices.ContainsFunc(fit, func(b build) bool { return len(b.keys) > 0 })
 	switch {
@@ -183,6 +188,11 @@ func (j *job) fileNames(module string) (known []string, err error) {
 			return nil, err
 		}
 		names = append(names, slices.DeleteFunc(longer, func(n string) bool { return strings.Trim(n[len(name):], ".0123456789") != "" })...)
+		symbolFiles, err := j.dartSymbolFiles(name)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, symbolFiles...)
 	default:
 		names = append(names, symid.WindowsNames(name)...)
 		respelled, err := j.respelledNames(name)

@@ -54,6 +54,9 @@ func (m *module) startOf(ctx context.Context, f api.CrashFrame) (start uint64, p
 // underscore, and Visual Studio prints the underscore that C functions get on x86.
 func (m *module) spellings(name string) []string {
 	names := []string{name}
+	if strings.HasPrefix(name, dartSymbolPrefix) { // the index of a Mach-O file omits the underscore
+		names = append(names, name[1:])
+	}
 	if m.isWindows() {
 		names = append(names, "_"+name)
 		if plain, found := strings.CutPrefix(name, "_"); found && m.arch == symfile.ArchX86 {

@@ -171,8 +171,24 @@ func (q *search) addStored(ctx context.Context, role api.KeyRole) catalog.Candid
 		q.found[role] = true // so no upstream is asked
 		f, err = q.s.findStored(ctx, role, moduleKeys{api.KeyDebug: q.keys[api.KeyDebug]}.stored(role))
 	}
+	if err == nil && role == api.KeyImage && q.isOtherFormat(ctx, f.stored) {
+		return catalog.Candidate{}
+	}
 	q.add(ctx, role, f, err)
 	return f.stored
+}
+
+// isOtherFormat reports whether an image is a Mach-O file although the module's debug file is an ELF file. Dart gives the same code the
+// same ID in both formats, but other addresses.
+func (q *search) isOtherFormat(ctx context.Context, image catalog.Candidate) bool {
+	hasKind := func(c catalog.Candidate, kind catalog.FileKind) bool {
+		f, err := q.s.views(ctx).File(c.Package, c.File)
+		return err == nil && f.Kind == kind
+	}
+	isELF := func(p *part) bool {
+		return p.key.Kind == symid.KindBuildID && len(p.key.ID) == len(symid.GUID{}) && hasKind(p.stored, catalog.KindELF)
+	}
+	return slices.ContainsFunc(q.parts, isELF) && hasKind(image, catalog.KindMachO)
 }
 
 // addForeign adds the file that the upstreams have for a role. As for debuggers, it must be certain that no package has one,

@@ -21,8 +21,11 @@ func IsJavaFile(path string) bool { return javaFile().MatchString(path) }
 // IsCodeInMemory reports whether a path in a stack trace is only the name of a memory mapping.
 func IsCodeInMemory(path string) bool { return codeInMemory().MatchString(path) }
 
+// IsJavaArchive reports whether a file is an APK or another archive with Java bytecode.
+func IsJavaArchive(path string) bool { return javaArchive().MatchString(path) }
+
 // IsJavaInArchive reports whether a frame without a build ID is in the bytecode of an archive. An APK also contains native libraries,
 // so only the name of the function can tell.
 func IsJavaInArchive(path, function string) bool {
-	return javaArchive().MatchString(path) && javaMethod().MatchString(function) && !nativePart().MatchString(function)
+	return IsJavaArchive(path) && javaMethod().MatchString(function) && !nativePart().MatchString(function)
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // version rises if the ids of some kinds of crashes change. Add a line to docs/upgrade.md when it does.
-const version = 5
+const version = 6
 
 // Limits of the rule, in calls.
 const (
@@ -42,7 +42,8 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	if len(s.Threads) == 0 {
 		return api.Signature{}
 	}
-	sig := api.Signature{Thread: threadOf(s), Frames: []string{}, Version: version}
+	thread, threadGuess := threadOf(crash, s)
+	sig := api.Signature{Thread: thread, Frames: []string{}, Version: version}
 	reader := newReader(crash, s, r)
 	reader.markFrames()
 	used, key := reader.choose(&sig)
@@ -57,6 +58,10 @@ func (r *Rules) Of(crash *api.Crash, s *api.Stacks) api.Signature {
 	}
 	if s.Info.Thread == nil && len(s.Threads) > 1 && sig.Cause == "" && !slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return m.Managed }) {
 		sig.Guess = "the file does not identify the crashing thread, so the first thread was used"
+		sig.ThreadGuessed = s.Threads[sig.Thread].Name != api.LastException
+	}
+	if threadGuess != "" && sig.Cause == "" {
+		sig.Guess, sig.ThreadGuessed = threadGuess, true
 	}
 	if s.Info.IsDelayed() {
 		sig.Guess = api.DelayedFault
@@ -174,17 +179,6 @@ func cyclePath(cycle []call) (path []api.Place) {
 		path = append(path, api.Place{Function: strings.Clone(c.exactName()), File: c.short().File})
 	}
 	return path
-}
-
-// threadOf returns the index of the stack that shows the cause.
-func threadOf(s *api.Stacks) int {
-	if i := slices.IndexFunc(s.Threads, func(t api.Stack) bool { return t.Name == api.LastException && len(t.Frames) > 0 }); i >= 0 {
-		return i
-	}
-	if i := s.Info.Thread; i != nil && *i >= 0 && *i < len(s.Threads) {
-		return *i
-	}
-	return 0
 }
 
 // recursion returns the functions that repeat at the top of a stack, and the number of their calls. The functions are sorted, because

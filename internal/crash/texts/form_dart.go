@@ -45,7 +45,9 @@ const dartMainUnit = "1"
 var (
 	//	#00 abs 00007f1e90a70808 unit 1 virt 000000000007c808 _kDartIsolateSnapshotInstructions+0x41948
 	//	#01 abs 00000001018423fb _kDartIsolateSnapshotInstructions+0x17bcfb
-	dartFrame = newForm(" abs ", `#(\d{1,6}) +abs +(HEX)(?: +unit +(\d{1,6}))?(?: +virt +(HEX))? +(_kDart\w+\+0x|<invalid Dart|<unknown>|/)`)
+	dartFrame = newForm(" abs ", `#(\d{1,6}) +abs +(HEX)(?: +unit +(\d{1,6}))?(?: +virt +(HEX))? +(?:(_kDart\w+)\+0x(HEX)?|(<invalid Dart|<unknown>)|/)`)
+	// dartOmission matches the lines that replace the middle of a very deep stack.
+	dartOmission = newForm("...", `(?:^|\s)\.\.\.(?:\(\.java\))?$`)
 
 	dartThread  = newForm(", name ", `pid: \d+, tid: (\d{1,18}), name (.*)`)
 	dartSystem  = newForm(" arch: ", `\bos: (\w+) arch: (\w+) comp: `)
@@ -61,7 +63,7 @@ var (
 func (t *dartReader) frame(line string) bool {
 	m := dartFrame.match(line)
 	if m == nil {
-		return dartOther(line) || t.headerLine(line)
+		return dartOther(line) || t.within() && dartOmission.match(line) != nil || t.headerLine(line)
 	}
 	number, address, unit, linked := int(parseDecimal(m[1])), parseHex(m[2]), cmp.Or(m[3], dartMainUnit), m[4]
 	if !t.within() || t.startsStack(number) { // each trace is a crash of its own, and may come from another build
@@ -69,12 +71,19 @@ func (t *dartReader) frame(line string) bool {
 		t.setReason("", "")
 	}
 	f, base := api.CrashFrame{Module: -1, Offset: address}, t.trace.units[unit].base
+	symbol, offset, isInvalid := m[5], m[6], m[7] != ""
 	switch {
-	case strings.HasPrefix(m[5], "<"):
+	case isInvalid:
 	case linked != "":
 		f.Module, f.Offset, f.Linked = t.moduleIndex(t.trace.module(unit), base, 0), parseHex(linked), true
+		if module := &t.crash.Modules[f.Module]; len(module.Keys) == 0 && module.Anchor == 0 && offset != "" {
+			module.Anchor = f.Offset - min(f.Offset, parseHex(offset))
+		}
 	case base != 0 && base <= address:
 		f.Module, f.Offset = t.moduleIndex(t.trace.module(unit), base, 0), address-base
+	case offset != "":
+		t.trace.os = cmp.Or(t.trace.os, "ios") // on other systems, a frame has its linked address too
+		f.Module, f.Symbol, f.Offset = t.moduleIndex(t.trace.module(unit), 0, 0), symbol, parseHex(offset)
 	default:
 		t.lacks("the Dart stack trace has no base address: include its header, with the lines build_id and isolate_dso_base")
 	}

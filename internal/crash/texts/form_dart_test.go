@@ -40,10 +40,13 @@ isolate_instructions: 10400e000, vm_instructions: 104004000
 )
 
 var _ = addSamples(map[string]sample{
-	"Dart":                   {dartTrace, dartStacks},
-	"Dart in logcat":         {pastetest.AroundLines("E/flutter (21699): ", "")(dartTrace), dartStacks},
-	"Dart on iOS":            {dartOnIOS, "iOS arm64\n*[4 io.flutter.1.ui] App#+0xe3fb +0x1234"},
-	"Dart without a header":  {dartFrame, "\n*[0 ] libapp.so+0x1b0b:L"},
+	"Dart":                       {dartTrace, dartStacks},
+	"Dart in logcat":             {pastetest.AroundLines("E/flutter (21699): ", "")(dartTrace), dartStacks},
+	"Dart on iOS":                {dartOnIOS, "iOS arm64\n*[4 io.flutter.1.ui] App#+0xe3fb +0x1234"},
+	"Dart without a header":      {dartFrame, "\n*[0 ] libapp.so+0x1b0b:L"},
+	"Dart with a stack overflow": {dartFrame + "...\n...\n#99" + dartFrame[3:], "\n*[0 ] libapp.so+0x1b0b:L libapp.so+0x1b0b:L ..."},
+	"Dart in Crashlytics for iOS": {"Fatal Exception: FlutterError\n0  ???   0x0 (null).    #00 abs 0000000106d377c7 _kDartSnapshotText+0xa0fc7",
+		"FlutterError\n*[0 Last Exception Backtrace] App!_kDartSnapshotText+0xa0fc7="},
 	"Dart with an old build": {dartTrace + dartFrame, dartStacks + "\n[0 ] libapp.so+0x1b0b:L"},
 })
 
@@ -70,10 +73,5 @@ func TestDartTraces(t *testing.T) {
 		if got[i] != want[i] || !strings.Contains(got[i+1], want[i+1]) {
 			t.Errorf("crash %d: cause and key = %q, want %q", i/2, got[i:i+2], want[i:i+2])
 		}
-	}
-
-	withoutHeader := dartOnIOS[strings.Index(dartOnIOS, "#00"):]
-	if got := stacksIn(withoutHeader); !strings.Contains(got, "isolate_dso_base") {
-		t.Errorf("error for absolute addresses without the header = %s", got)
 	}
 }

@@ -42,7 +42,8 @@ var (
 	// dotnetDamaged matches a part of a frame.
 	dotnetDamaged = lazyre.New(`(?:^|  )at [^\s.(]+(?:[.(]|$)|:token\b|\btoken 0x`)
 	// dotnetNames matches only frames that Java does not print.
-	dotnetNames = newForm("at ", `(?:^|\s)at [^\s(]+\.[^\s(]+\((?:[\w\x60&*\[\]]+ [a-z_]\w*(?:, [^()]*)?)?\)(?:\+\S+\(\))?(?: in .+:line \d+)?$`)
+	dotnetNames = newForm("at ", `(?:^|\s)at [^\s(]+\.[^\s(]+\((?:[\w\x60&*\[\]]+ [a-z_]\w*(?:, [^()]*)?)?\)(?:\+\S+\(\))?(?: in .+:line \d+)?$`).
+			onlyIf(func(line string) bool { return !strings.HasSuffix(line, "(Native method)") })
 	//	at Shop.Cart.Total (System.Int32 n) [0x0001d] in <8f2c484307284b51944a1a13a14c0266>:0
 	//	Shop.Cart.Total (System.Int32 n) (at <8f2c484307284b51944a1a13a14c0266>:0)
 	monoFrame = newForm(" (", `\S \([^()]*\) (?:(?:\[0xHEX\]|<0xHEX(?: \+ 0xHEX)?>) in .+:\d+|\(at <[0-9a-f]{32}>:0\))`).withAny(") [0x", ") <0x", "(at <")

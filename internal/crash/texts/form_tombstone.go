@@ -30,7 +30,11 @@ var _ = register(&form{
 	},
 })
 
-type tombstoneReader struct{ *crashText }
+type tombstoneReader struct {
+	*crashText
+	guestABI    string // of the current tombstone, until its guest stack has been found
+	hasBuildIDs bool
+}
 
 var (
 	//	#01 pc 0001cd8f  /data/app/base.apk!libapp.so (offset 0x8000) (net::send(int)+34) (BuildId: 0123abcd)
@@ -52,12 +56,47 @@ func (t *tombstoneReader) frame(line string) bool {
 	if m == nil {
 		return false
 	}
-	f := api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: strings.Trim(m[4], "? ")}
-	if path := m[3]; path != "" && !strings.HasPrefix(path, "<") { // <unknown> and <anonymous:7f00> are no files
-		f.Module, f.Linked = t.moduleIndex(tombstoneModule(path, id, f.Function), 0, 0), true
+	if isRuntimeFrame(line) && t.awaitsBacktrace() {
+		return true
 	}
-	t.add(int(parseDecimal(m[1])), f)
+	number, f := int(parseDecimal(m[1])), api.CrashFrame{Module: -1, Offset: parseHex(m[2]), Function: strings.Trim(m[4], "? ")}
+	t.hasBuildIDs = t.hasBuildIDs || id != ""
+	if path := m[3]; path != "" && !strings.HasPrefix(path, "<") { // <unknown> and <anonymous:7f00> are no files
+		module := tombstoneModule(path, id, f.Function)
+		if id+f.Function == "" && loaded.IsJavaArchive(path) && t.mayBeJavaCaller(number) {
+			module = bytecodeIn(path)
+		}
+		f.Module, f.Linked = t.moduleIndex(module, 0, 0), true
+	}
+	switch {
+	case isRuntimeFrame(line):
+		t.addRuntimeFrame(number, f)
+	case t.startsStack(number):
+		t.joinRuntimeDump()
+		t.add(number, f)
+		t.adoptGuestStack()
+	default:
+		t.add(number, f)
+	}
 	return true
+}
+
+// mayBeJavaCaller reports whether a frame in an archive is bytecode, although it has no name. A device that prints build IDs would have
+// named a native library. If only the system's native code is above the frame, it may still be the place of the crash.
+func (t *tombstoneReader) mayBeJavaCaller(number int) bool {
+	above := t.stack(number)
+	if len(above) == 0 || above[len(above)-1].Module < 0 {
+		return false
+	}
+	callee := t.crash.Modules[above[len(above)-1].Module]
+	isJava := callee.Name == "libart.so" || callee.System && !strings.Contains(callee.Name, "vdso")
+	isApplication := len(callee.Keys) > 0 && !callee.Vendor
+	return isApplication || isJava && (t.hasBuildIDs || callee.System)
+}
+
+// bytecodeIn returns the module for the Java code in an archive, whose native libraries may appear under its plain name.
+func bytecodeIn(path string) loaded.Module {
+	return loaded.Module{Name: symid.BaseName(path) + "!dex", Path: path, System: true}
 }
 
 // tombstoneModule returns the module of a frame. Java code and generated code count as part of the system.
@@ -68,8 +107,8 @@ func tombstoneModule(path, buildID, function string) loaded.Module {
 	case buildID != "":
 	case loaded.IsCodeInMemory(path):
 		return loaded.Module{Name: strings.TrimPrefix(path, "/"), Path: path, System: true}
-	case loaded.IsJavaInArchive(path, function): // the archive's native libraries may appear under its plain name
-		return loaded.Module{Name: symid.BaseName(path) + "!dex", Path: path, System: true}
+	case loaded.IsJavaInArchive(path, function):
+		return bytecodeIn(path)
 	}
 	return elfModule(path, buildID)
 }
@@ -82,11 +121,11 @@ func (t *tombstoneReader) context(line string) bool {
 	} else if m := tombstoneDiagnosis.match(line); m != nil && t.heading != nil { // between the signal and its stack
 		t.messages.AddTombstoneCause(m[1] + m[2])
 	} else if m := tombstoneABI.match(line); m != nil {
-		t.crash.System.CPU = api.CPUNames[m[1]]
+		t.crash.System.CPU, t.guestABI = api.CPUNames[m[1]], ""
 	} else if m := tombstoneHeap.match(line); m != nil {
 		t.start(m[1], 0)
 	} else {
-		return false
+		return t.runtimeContext(line)
 	}
 	return true
 }

@@ -16,6 +16,8 @@ type textPart struct {
 	first int // index of its first thread
 	info  api.CrashInfo
 	left  int // bytes of input that remained after the previous crash's last frame
+
+	awaitsAbort bool // it has only the thread dump that Android's runtime logs before it aborts
 }
 
 type partState struct {
@@ -124,8 +126,9 @@ func (t *crashText) addParts(lines string) {
 	for i, next := range slices.Concat(t.parts[1:], []textPart{{first: len(t.crash.Threads)}}) {
 		p := t.parts[i]
 		hasOneThread := next.first == p.first+1
-		crashingThreadUnknown := p.info.Thread == nil && p.info.Type != ""
-		if hasOneThread || crashingThreadUnknown {
+		top := t.crash.Threads[p.first]
+		listsThreads := top.ID != 0 || top.Name != "" && top.Name != api.LastException // the first of them need not have crashed
+		if hasOneThread || p.info.Thread == nil && p.info.Type != "" && !listsThreads {
 			p.info.Thread = new(0)
 		}
 		if lines != "" {

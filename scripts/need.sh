@@ -33,6 +33,7 @@
 #   m32        the libraries that gcc -m32 links with
 #   qemu       qemu-aarch64 and a C compiler for arm64
 #   arm64      qemu-system-aarch64, C and C++ cross compilers and gdb-multiarch, for scripts/arm64.sh
+#   firmware   compilers for Cortex-M and RISC-V, qemu-system-arm and gdb-multiarch
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
 #   wine       Wine for 64 bits, which runs the program for Windows; with micromamba also PowerShell in CACHE/powershell
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
@@ -90,6 +91,7 @@ commands() {
 	toolchains) ;; # see beyond_apt
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	arm64) echo "qemu-system-aarch64 aarch64-linux-gnu-g++ gdb-multiarch cpio mke2fs debugfs" ;;
+	firmware) echo "arm-none-eabi-gcc riscv64-linux-gnu-gcc qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wineserver" ;;
 	kubernetes) echo "busybox openssl" ;;
 	bench) echo "nginx wrk curl openssl objcopy tc" ;;
@@ -127,6 +129,7 @@ packages() {
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
 	arm64) echo "qemu-system-arm g++-aarch64-linux-gnu libc6-dev-arm64-cross gdb-multiarch cpio e2fsprogs" ;;
+	firmware) echo "gcc-arm-none-eabi gcc-riscv64-linux-gnu qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wine64" ;;
 	kubernetes) echo "busybox-static openssl" ;;
 	bench) echo "nginx-light wrk curl openssl binutils iproute2" ;;

@@ -129,9 +129,10 @@ type Config struct {
 
 	Logger *slog.Logger
 
-	network *network     // nil: systemNetwork
-	fs      blobstore.FS // nil: blobstore.OS
-	wrapLog logWrapper   // nil except in tests
+	network   *network             // nil: systemNetwork
+	fs        blobstore.FS         // nil: blobstore.OS
+	syncProbe func(*os.File) error // nil except in tests
+	wrapLog   logWrapper           // nil except in tests
 }
 
 // A Choice is yes, no, or left to the node.

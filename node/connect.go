@@ -57,7 +57,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	})
 	n.packageCounter = statistics.New(n.fsm, n.log, func(ctx context.Context) (api.ClusterStatus, error) { return n.ClusterStatus(ctx) })
 	n.KeepUsageIn(filepath.Join(n.cfg.DataDir, "usage"))
-	n.ingester = ingest.New(ingest.Config{Self: n.id.Node, Catalog: n.fsm, Cluster: c, Store: n.blobs, Replicator: n.repl, Peers: n.peers, Logger: n.log, Refuses: n.refusesPushes})
+	n.ingester = ingest.New(ingest.Config{Self: n.id.Node, Catalog: n.fsm, Cluster: workingCluster{n.leader}, Store: n.blobs, Replicator: n.repl, Peers: n.peers, Logger: n.log, Refuses: n.refusesPushes})
 	n.tokenRegistry = tokens.New(tokens.Config{
 		Catalog: n.fsm, Cluster: c, Logger: n.log, Joined: n.leader.Joined, Leads: n.leader.Leads, SignIn: n.signIn,
 		AwaitAll: func(ctx context.Context, index uint64) { n.AwaitVisible(ctx, index) },
@@ -65,7 +65,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	n.retainer = retention.New(n.fsm, n.releases.Deleter(), n.auditLog, n.log)
 	runner := n.childRunner()
 	n.validator = validation.New(validation.Config{
-		Self: n.id.Node, Catalog: n.fsm, Cluster: c, Replicator: n.repl, Logger: n.log,
+		Self: n.id.Node, Catalog: n.fsm, Cluster: workingCluster{n.leader}, Replicator: n.repl, Logger: n.log,
 		Child: runner, KnownDir: filepath.Join(n.cfg.DataDir, "known"), Peers: n.peers, WaiversOf: n.releases.WaiversOf,
 	})
 	n.validator.RegisterMetrics(n.metrics)
@@ -111,6 +111,7 @@ func ValidateChild(ctx context.Context, in io.Reader, out io.Writer) error {
 // peers must be open.
 func (n *Node) connectLeader() {
 	n.members = members.New(n.id.Node, n.peerAdvertised, n.fsm, n.gossip, n.peers, n.started)
+	n.peers.OnDoubt(n.members.Health().Doubt)
 	n.leader = leader.New(leader.Config{
 		Self: n.id.Node, Name: n.name, Started: n.started, FSM: n.fsm, Members: n.members, Peers: n.peers,
 		Excluded: n.leftOut, Stopping: n.end.failed, Refuses: n.refusesCommand, Incomplete: n.incomplete, Verify: n.verifyLeader,

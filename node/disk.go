@@ -20,10 +20,7 @@ import (
 // A DiskConfig says how a node treats its disk. The zero value is right for all but tests.
 type DiskConfig = diskwatch.Settings
 
-const (
-	diskEvery     = time.Second
-	handOverEvery = time.Minute // while this node leads with a bad disk
-)
+const diskEvery = time.Second
 
 // runDiskWatch watches the disks until ctx ends. If one hangs, it ends the node.
 func (n *Node) runDiskWatch(ctx context.Context) error {
@@ -59,21 +56,25 @@ func (n *Node) raiseHung(cause error) {
 	}
 }
 
-// runDiskDuties raises alarms about the disk, makes room by shrinking the caches, and hands leadership over if the disk is bad.
+// runDiskDuties raises alarms about the disk, and makes room by shrinking the caches.
 func (n *Node) runDiskDuties(ctx context.Context) error {
-	handedOver := time.Time{}
 	for {
-		n.alarms.Set(catalog.AlarmDiskSlow, n.disk.Slow())
+		n.alarms.Set(catalog.AlarmDiskSlow, cmp.Or(n.disk.Slow(), n.compareDisk()))
 		n.blobs.ShrinkCaches()
 		n.alarms.Set(catalog.AlarmDiskFull, n.disk.CheckSpace())
-		if cause := n.disk.HealthError(); cause != nil && n.leader.Leads() && len(n.members.All()) > 1 && time.Since(handedOver) > handOverEvery {
-			handedOver = time.Now()
-			n.HandOverToFit(ctx, cause)
-		}
 		if !sleep.For(ctx, diskEvery) {
 			return nil
 		}
 	}
+}
+
+// compareDisk returns the text of an alarm if this node's disk is much slower than another voter's, and otherwise an empty text.
+func (n *Node) compareDisk() string {
+	if !n.members.Health().CompareDisk(n.disk.SyncTime(), n.leader.Voters()) {
+		return ""
+	}
+	return fmt.Sprintf("data directory %s: syncs take more than 100 ms, and five times as long as on another voter: "+
+		"this node still accepts pushes, but slows them down; check whether the disk is throttled, and look for other processes using it", n.cfg.DataDir)
 }
 
 // openCatalog opens the catalog, and first makes the file smaller if most of it is free.
@@ -104,21 +105,4 @@ func (n *Node) roomFor(cmd raftfsm.Command) error {
 		return n.disk.FullError()
 	}
 	return nil
-}
-
-// unfit returns why another member should lead, and why no member should hand leadership to this one.
-func (n *Node) unfit() error {
-	if err := n.stopError(); err != nil {
-		return err
-	}
-	if n.Leaving() {
-		return errors.New("the node is leaving the cluster")
-	}
-	if err := n.end.failed(); err != nil {
-		return err
-	}
-	if err := n.unconfirmedError(); err != nil {
-		return err
-	}
-	return n.disk.HealthError()
 }

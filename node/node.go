@@ -189,7 +189,7 @@ func New(cfg Config) (n *Node, err error) {
 	if err = n.listen(); err != nil {
 		return n, err
 	}
-	n.disk = diskwatch.New(diskwatch.Config{Settings: cfg.Disk, Node: n.name, DataDir: cfg.DataDir, RaftDir: n.raftDir(), Blobs: n.blobs, Logger: n.log})
+	n.disk = diskwatch.New(diskwatch.Config{Settings: cfg.Disk, Node: n.name, DataDir: cfg.DataDir, RaftDir: n.raftDir(), Blobs: n.blobs, Sync: cfg.syncProbe, Logger: n.log})
 	n.guard = raftstore.NewGuard(raftstore.Actions{
 		FreeSpace: n.disk.FreeSpace, Disconnect: n.fence, Stop: n.fail,
 		UseDamaged: n.mustUseDamaged, CheckSnapshot: n.snapshotError, Restored: n.restoredAgain,
@@ -216,6 +216,7 @@ func New(cfg Config) (n *Node, err error) {
 		Self: n.id.Node, Store: n.blobs, Catalog: n.fsm, Proposer: cluster.Copies{Client: c}, Logger: n.log,
 		Peers: n.peers, PeerAddr: c.PeerAddr, ConfirmApplied: c.ConfirmApplied, ReportBadReplica: n.peers.ReportBadReplica,
 		Alive:  n.members.Alive,
+		Works:  n.members.Works,
 		Down:   n.deadForLong,
 		Synced: n.markSynced, LayoutSynced: n.markLayoutSynced, Damaged: n.replicaDamaged, Bucket: bucket, Relay: n.peers,
 	})

@@ -65,7 +65,7 @@ func (n *Node) anyPeerServing(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
 	ask := func(ctx context.Context, m catalog.Member) (peerapi.Activity, error) {
-		if !n.members.Alive(m.ID) {
+		if !n.members.Works(m.ID) {
 			return peerapi.Activity{}, nil
 		}
 		return n.peers.Activity(ctx, n.members.AddrOf(m))

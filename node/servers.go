@@ -53,6 +53,7 @@ func (n *Node) newServers() (s servers, err error) {
 	s.peer, err = n.newPeerServer(cfg, join,
 		peerv1.Consensus(n.leaderServer),
 		peerv1.Leases(n.leaderServer.LeaseAges),
+		peerv1.Ping(n.members.Health().Respond),
 		peerv1.Lookup(n.locator),
 		peerv1.Copies(n),
 		peerv1.Parked(n.ingester),

@@ -18,7 +18,7 @@ import (
 // openSymbols opens the cache of indexes for symbolication. The parts of connectParts must exist.
 func (n *Node) openSymbols() (*symbolicate.Service, error) {
 	return symbolicate.New(symbolicate.Config{
-		Self: n.id.Node, Catalog: n.fsm, Locator: n.locator, Blobs: blobStorage{n.repl}, Upstreams: n.upstreams, Members: n.members, Peers: n.peers,
+		Self: n.id.Node, Catalog: n.fsm, Locator: n.locator, Blobs: blobStorage{n.repl}, Upstreams: n.upstreams, Members: workingCluster{n.leader}, Peers: n.peers,
 		Store: n.blobs, CacheBytes: n.cfg.IndexCacheBytes, Used: n.Used, Logger: n.log,
 		Child: n.childRunner(),
 	})

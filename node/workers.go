@@ -13,6 +13,7 @@ func (n *Node) workers(s servers, stopEdge context.CancelFunc) []worker {
 	cluster := []worker{
 		n.listener.Run, n.gossip.Run, n.runAddress, n.runPeerChanges,
 		n.runBootstrap, n.runFounding, n.runElection, n.runLeadership, n.leader.Suspended.Run, n.memberChanges.Run,
+		n.runPings, n.runAnnouncements, n.runHandOvers,
 		func(ctx context.Context) error { return s.peer.Run(ctx, n.listener.HTTP) },
 		func(ctx context.Context) error { return s.join.Run(ctx, n.listener.Join) },
 		func(ctx context.Context) error { return n.runEnding(ctx, stopEdge) },

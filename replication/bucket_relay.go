@@ -31,7 +31,7 @@ func (r *Replicator) routes(row catalog.Blob) []catalog.NodeID {
 	members := r.members()
 	for _, i := range rand.Perm(len(members)) {
 		switch id := members[i]; {
-		case r.cfg.Relay == nil || id == r.cfg.Self || !r.cfg.Alive(id):
+		case r.cfg.Relay == nil || id == r.cfg.Self || !r.cfg.Works(id):
 		case slices.Contains(row.Holders, id):
 			holders = append(holders, id)
 		default:
@@ -84,7 +84,7 @@ func (r *Replicator) runOnPeer(ctx context.Context, peer catalog.NodeID, t peera
 	defer cancel()
 	go func() {
 		for sleep.For(ctx, bucketPoll) {
-			if !r.cfg.Alive(peer) {
+			if !r.cfg.Works(peer) {
 				cancel()
 			}
 		}
@@ -137,7 +137,7 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 // other members can then copy it from there, so it is downloaded only once. It does nothing if this node is that member.
 func (r *Replicator) awaitFirstKeeper(ctx context.Context, row catalog.Blob) {
 	keepers := r.Placement().keepers(row.Digest, r.down())
-	if i := slices.IndexFunc(keepers, r.cfg.Alive); r.cfg.Relay != nil && i >= 0 && keepers[i] != r.cfg.Self {
+	if i := slices.IndexFunc(keepers, r.cfg.Works); r.cfg.Relay != nil && i >= 0 && keepers[i] != r.cfg.Self {
 		_ = r.runOnPeer(ctx, keepers[i], r.newTask(peerapi.FetchObject, row)) // after an error, the pull uses the bucket
 	}
 }

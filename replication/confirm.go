@@ -144,7 +144,7 @@ func (r *Replicator) survey(ctx context.Context, digests []catalog.Digest) *hold
 }
 
 // surveyUntil is survey, but once want members hold each blob, it gives up on the others after stragglerWait. So a hung member
-// doesn't delay a push that doesn't need it.
+// doesn't delay a push that doesn't need it. Members that don't work are only awaited for a blob that no other member has.
 func (r *Replicator) surveyUntil(ctx context.Context, digests []catalog.Digest, want int) *holdings {
 	h := &holdings{copies: make([]map[catalog.Packed][]catalog.NodeID, len(digests))}
 	for i := range h.copies {
@@ -153,22 +153,22 @@ func (r *Replicator) surveyUntil(ctx context.Context, digests []catalog.Digest, 
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
 	established := r.establishedForms(digests)
-	var giveUp *time.Timer // guarded by h.mu
+	working, others := r.splitWorking(r.members())
+	var giveUp *time.Timer  // guarded by h.mu
+	awaited := len(working) // guarded by h.mu
 	var g errgroup.Group
 	g.SetLimit(16)
-	for _, m := range r.members() {
+	for _, m := range slices.Concat(working, others) {
 		g.Go(func() error {
 			have, err := r.have(ctx, m, digests)
 			h.mu.Lock()
 			defer h.mu.Unlock()
-			if err != nil {
-				h.silent = append(h.silent, fmt.Errorf("member %s: %w", m, err))
-				return nil
+			h.add(m, have, err)
+			if slices.Contains(working, m) {
+				awaited--
 			}
-			for i, p := range have {
-				if p != nil {
-					h.copies[i][*p] = append(h.copies[i][*p], m)
-				}
+			if awaited == 0 && h.suffice(established, 1) {
+				cancel()
 			}
 			if giveUp == nil && h.suffice(established, want) {
 				giveUp = time.AfterFunc(stragglerWait, cancel)
@@ -181,6 +181,19 @@ func (r *Replicator) surveyUntil(ctx context.Context, digests []catalog.Digest, 
 		giveUp.Stop()
 	}
 	return h
+}
+
+// add records the response of a member. The caller holds h.mu.
+func (h *holdings) add(member catalog.NodeID, have []*catalog.Packed, err error) {
+	if err != nil {
+		h.silent = append(h.silent, fmt.Errorf("member %s: %w", member, err))
+		return
+	}
+	for i, p := range have {
+		if p != nil {
+			h.copies[i][*p] = append(h.copies[i][*p], member)
+		}
+	}
 }
 
 // establishedForms returns the packed form that the catalog requires for each blob, or the zero value if any form will do.

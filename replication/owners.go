@@ -81,19 +81,33 @@ func (r *Replicator) down() map[catalog.NodeID]bool {
 	return out
 }
 
-// byReach returns the nodes without this one, those that seem alive first.
+// byReach returns the nodes without this one: those that work, then those that are only running, then the dead.
 func (r *Replicator) byReach(nodes []catalog.NodeID) []catalog.NodeID {
-	var up, away []catalog.NodeID
+	var working, hung, dead []catalog.NodeID
 	for _, n := range nodes {
 		switch {
 		case n == r.cfg.Self:
+		case r.cfg.Works(n):
+			working = append(working, n)
 		case r.cfg.Alive(n):
-			up = append(up, n)
+			hung = append(hung, n)
 		default:
-			away = append(away, n)
+			dead = append(dead, n)
 		}
 	}
-	return append(up, away...)
+	return slices.Concat(working, hung, dead)
+}
+
+// splitWorking separates the nodes that work, including this one, from the others. It keeps their order.
+func (r *Replicator) splitWorking(nodes []catalog.NodeID) (working, others []catalog.NodeID) {
+	for _, n := range nodes {
+		if n == r.cfg.Self || r.cfg.Works(n) {
+			working = append(working, n)
+		} else {
+			others = append(others, n)
+		}
+	}
+	return working, others
 }
 
 // isMember reports whether the node is in the committed member table.
@@ -111,7 +125,7 @@ func (r *Replicator) members() []catalog.NodeID {
 }
 
 // sources are the members to fetch a blob from: its holders; its owners of now and
-// of the layout before; then any other that seems alive, for a copy may be there
+// of the layout before; then any other that works, for a copy may be there
 // that is not recorded yet.
 func (r *Replicator) sources(row catalog.Blob) []catalog.NodeID {
 	owners := r.Owners(row.Digest)
@@ -133,6 +147,6 @@ func (r *Replicator) sources(row catalog.Blob) []catalog.NodeID {
 		}
 	}
 	add(r.byReach(owners), func(n catalog.NodeID) bool { return slices.Contains(members, n) })
-	add(members, r.cfg.Alive)
+	add(members, r.cfg.Works)
 	return withBucket(row, out)
 }

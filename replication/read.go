@@ -179,12 +179,12 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 	return nil, fmt.Errorf("blob %s: could not be read from any replica: %v: %w", row.Digest, errors.Join(tried...), catalog.ErrUnavailable)
 }
 
-// silentFor is how long a member that gossip reports away is not asked again, after it gave nothing. Many
+// silentFor is how long a member that does not work is not asked again, after it gave nothing. Many
 // blobs may have no other holder, and each would wait for it.
 const silentFor = 3 * time.Second
 
 func (r *Replicator) silentLately(node catalog.NodeID) bool {
-	if r.cfg.Alive(node) {
+	if r.cfg.Works(node) {
 		return false
 	}
 	r.mu.Lock()
@@ -200,7 +200,7 @@ func (r *Replicator) noteSilent(node catalog.NodeID) {
 	r.silent[node] = time.Now()
 }
 
-// askedLastFor is how long a member that gave nothing is asked after the others. Gossip notices a hung member within this time.
+// askedLastFor is how long a member that gave nothing is asked after the others. It may respond to pings while its disk hangs.
 const askedLastFor = 30 * time.Second
 
 // byResponse puts the members that gave nothing lately behind the others.

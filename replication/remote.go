@@ -184,7 +184,7 @@ func (b *remoteBlob) fetch(p []byte, off int64) error {
 
 // isGoodHolder reports whether a source is a member that is likely to send correct bytes now.
 func (b *remoteBlob) isGoodHolder(src catalog.NodeID) bool {
-	if src == theBucket || !b.r.cfg.Alive(src) {
+	if src == theBucket || !b.r.cfg.Works(src) {
 		return false
 	}
 	b.r.mu.Lock()

@@ -99,9 +99,11 @@ type Config struct {
 	// committed when the call began.
 	ConfirmApplied func(context.Context) error
 
-	// Alive is a hint whether a member answers now; nil means all do. Members that
-	// do not are asked last.
+	// Alive reports whether a member is running; nil means all are.
 	Alive func(catalog.NodeID) bool
+	// Works reports whether a member is running and responds to requests; nil means Alive. Other members are asked last, and a push
+	// doesn't wait for them. It has no effect on where replicas belong.
+	Works func(catalog.NodeID) bool
 	// Down returns the members that have been away for so long that their copies
 	// are made anew elsewhere; nil means none. It is ignored when it names more than
 	// a third of the members: that is rather a partition.
@@ -178,7 +180,7 @@ type Replicator struct {
 	flights  map[flightKey]*flight
 	suspects map[catalog.Digest]bool
 	doubts   map[doubt]time.Time
-	silent   map[catalog.NodeID]time.Time // when a member that gossip reports away last gave nothing
+	silent   map[catalog.NodeID]time.Time // when a member last gave nothing
 	unread   map[catalog.Digest]bool      // of the suspects, those whose copy the disk did not give back
 	failing  map[catalog.Digest]string
 	pass     passResult
@@ -199,6 +201,9 @@ func New(cfg Config) (*Replicator, error) {
 	setDefault(&cfg.Stall, 20*time.Second)
 	if cfg.Alive == nil {
 		cfg.Alive = func(catalog.NodeID) bool { return true }
+	}
+	if cfg.Works == nil {
+		cfg.Works = cfg.Alive
 	}
 	if cfg.Down == nil {
 		cfg.Down = func() []catalog.NodeID { return nil }

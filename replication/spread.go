@@ -72,7 +72,8 @@ func (r *Replicator) spread(ctx context.Context, rc catalog.Receipt, want int) (
 	}
 	// Members that drain, where nobody else is left.
 	candidates = append(candidates, r.byReach(slices.DeleteFunc(lacking, func(n catalog.NodeID) bool { return slices.Contains(order, n) }))...)
-	refused := r.gather(ctx, &rc, want, candidates)
+	working, others := r.splitWorking(candidates)
+	refused := r.gather(ctx, &rc, want, append(working, others...))
 	slices.Sort(rc.Holders)
 	if len(rc.Holders) < want {
 		return rc, shortOf(ctx, rc, want, refused)

@@ -36,6 +36,8 @@ const (
 	AlarmShare        AlarmCode = "share-incomplete" // a file share of the node is unusable, stalled, or differs from HTTP
 	AlarmMemory       AlarmCode = "memory-limit"     // a child process has exceeded its memory; ends when the node starts again
 
+	AlarmNodeUnreachable AlarmCode = "node-unreachable" // the node runs, but requests to or from its peer port fail; the leader raises it
+
 	AlarmNotBackingUp      AlarmCode = "not-backing-up"     // backups have stopped, and some pushes are in no backup; the leader raises it
 	AlarmRestoreIncomplete AlarmCode = "restore-incomplete" // --restore-from could not restore everything
 

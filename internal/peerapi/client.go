@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 )
 
 // A Client sends requests to the /peer/v1 routes of any member. Each method takes the peer address of the member, which may be
@@ -20,7 +21,11 @@ import (
 type Client struct {
 	dialer    Dialer
 	transport *http.Transport
+	doubt     func(catalog.NodeID) // may be nil
 }
+
+// slowResponse is how long a member may take to begin its response before the client reports a doubt.
+const slowResponse = time.Second
 
 // NewClient returns a client that opens its connections with d.
 func NewClient(d Dialer) *Client {
@@ -40,6 +45,10 @@ func NewClient(d Dialer) *Client {
 	}}
 }
 
+// OnDoubt makes the client call doubt when a request to a member gets no response, or has to wait for it. doubt must not block. Call
+// OnDoubt before the first request.
+func (c *Client) OnDoubt(doubt func(catalog.NodeID)) { c.doubt = doubt }
+
 // Fresh returns another client with the same Dialer, which shares no connection with c. The caller closes it.
 func (c *Client) Fresh() *Client { return NewClient(c.dialer) }
 
@@ -48,8 +57,12 @@ func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // at returns the endpoint of the member at addr.
 func (c *Client) at(addr string) *api.Endpoint {
-	_, hostPort := SplitAddr(addr)
-	return api.NewEndpoint("http://"+hostPort, pooled{c.transport, poolOf(addr, c.dialer.Keys.InUse())})
+	id, hostPort := SplitAddr(addr)
+	var transport http.RoundTripper = pooled{c.transport, poolOf(addr, c.dialer.Keys.InUse())}
+	if c.doubt != nil {
+		transport = watched{transport, func() { c.doubt(id) }}
+	}
+	return api.NewEndpoint("http://"+hostPort, transport)
 }
 
 // get sends a GET request and returns the decoded answer.
@@ -106,6 +119,23 @@ func (p pooled) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := p.RoundTripper.RoundTrip(inner)
 	if resp != nil {
 		resp.Request = req
+	}
+	return resp, err
+}
+
+// watched calls doubt if a request fails or is slow.
+type watched struct {
+	http.RoundTripper
+	doubt func()
+}
+
+// RoundTrip implements http.RoundTripper.
+func (w watched) RoundTrip(req *http.Request) (*http.Response, error) {
+	slow := time.AfterFunc(slowResponse, w.doubt)
+	defer slow.Stop()
+	resp, err := w.RoundTripper.RoundTrip(req)
+	if err != nil {
+		w.doubt()
 	}
 	return resp, err
 }

@@ -92,7 +92,7 @@ func (s *Service) FindChunks(ctx context.Context, id catalog.PackageID, sums []u
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	ask := func(ctx context.Context, m catalog.Member) ([]bool, error) {
-		if !s.cfg.Members.Alive(m.ID) {
+		if !s.cfg.Members.Works(m.ID) {
 			return nil, nil
 		}
 		return s.cfg.Peers.ExpectChunks(ctx, s.cfg.Members.AddrOf(m), r)

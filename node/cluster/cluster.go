@@ -29,7 +29,8 @@ type Client interface {
 	// ConfirmComplete is ConfirmApplied for a caller that did not find a row. When it returns nil, a row that the local
 	// catalog lacks does not exist. After an error a row may still have come.
 	ConfirmComplete(ctx context.Context) error
-	// Alive reports whether a member runs, as far as gossip knows. This node is always alive.
+	// Alive reports whether a member runs, as far as gossip knows. This node is always alive. For the parts that receive and validate
+	// pushes, the member's peer port must work too.
 	Alive(id catalog.NodeID) bool
 	// PeerAddr returns the present address of a member, in the form of peerapi.AddrOf.
 	PeerAddr(id catalog.NodeID) string

@@ -23,15 +23,16 @@ import (
 )
 
 const (
-	probeEvery  = time.Second
-	idleProbe   = 15 * time.Second // between test writes while the node is idle
-	probePoll   = 5 * time.Millisecond
-	checkEvery  = 250 * time.Millisecond
-	slowWrite   = 2 * time.Second
-	hungWrite   = 15 * time.Second
-	slowFor     = 10 * time.Second // how long a disk counts as slow after its last slow write
-	probeBytes  = 4 << 10
-	probesTimed = 300 // test writes of which the duration is stored, five minutes of them on a busy node
+	probeEvery   = time.Second
+	idleProbe    = 15 * time.Second // between test writes while the node is idle
+	probePoll    = 5 * time.Millisecond
+	checkEvery   = 250 * time.Millisecond
+	slowWrite    = 2 * time.Second
+	hungWrite    = 15 * time.Second
+	slowFor      = 10 * time.Second // how long a disk counts as slow after its last slow write
+	probeBytes   = 4 << 10
+	probesTimed  = 300 // test writes of which the duration is stored, five minutes of them on a busy node
+	probesRecent = 5   // test writes that SyncTime considers
 )
 
 // Settings say how a node watches its disks. Only tests need other values than zero.
@@ -49,6 +50,7 @@ type Config struct {
 	RaftDir string
 	Blobs   *blobstore.Store                                 // in DataDir
 	Usage   func(path string) (used, avail int64, err error) // returns bytes of a file system; nil: the system call
+	Sync    func(*os.File) error                             // of a test write; nil: the system call
 	Logger  *slog.Logger
 }
 
@@ -93,6 +95,9 @@ func New(cfg Config) *Watch {
 	}
 	if cfg.Usage == nil {
 		cfg.Usage = blobstore.OS{}.Usage
+	}
+	if cfg.Sync == nil {
+		cfg.Sync = (*os.File).Sync
 	}
 	past, err := openHistory(cfg.DataDir)
 	if err != nil {
@@ -151,7 +156,7 @@ func (w *Watch) write(ctx context.Context, what, dir string) {
 		w.mu.Lock()
 		p.count, p.running = p.count+1, true
 		w.mu.Unlock()
-		err := writeProbe(filepath.Join(dir, "probe"))
+		err := w.writeProbe(filepath.Join(dir, "probe"))
 		w.finish(p, time.Since(begun), err)
 	}
 }
@@ -207,14 +212,14 @@ func (w *Watch) wakeResting() (found bool) {
 
 // writeProbe writes and syncs a small file. It opens the file again each time, because a second sync after a failed one
 // reports success.
-func writeProbe(path string) error {
+func (w *Watch) writeProbe(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(make([]byte, probeBytes))
 	if err == nil {
-		err = f.Sync()
+		err = w.cfg.Sync(f)
 	}
 	return errors.Join(err, f.Close())
 }
@@ -297,6 +302,19 @@ func (w *Watch) P99() (worst time.Duration) {
 		}
 		sorted := slices.Sorted(slices.Values(p.took))
 		worst = max(worst, sorted[(len(sorted)*99-1)/100])
+	}
+	return worst
+}
+
+// SyncTime returns the median duration of the last few test writes, for the slower directory. It is 0 before the first write.
+func (w *Watch) SyncTime() (worst time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.probes {
+		recent := slices.Sorted(slices.Values(p.took[max(0, len(p.took)-probesRecent):]))
+		if len(recent) > 0 {
+			worst = max(worst, recent[len(recent)/2], time.Microsecond)
+		}
 	}
 	return worst
 }

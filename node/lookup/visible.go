@@ -20,12 +20,12 @@ const VisibleTime = leaseTime + leaseTime/5
 // the command, or its lease has expired. To get another lease, a member has to apply the command first, so the wait takes at
 // most VisibleTime. AwaitVisible returns the names of the members whose lease has expired.
 //
-// A member that gossip reports as dead may still be running, so it is awaited too, but only while the leader says that it may hold a lease.
+// A member that seems dead or hung may still serve debuggers, so it is awaited too, but only while the leader says that it may hold a lease.
 func (l *Locator) AwaitVisible(ctx context.Context, index uint64) (expired []string) {
 	ctx, cancel := context.WithTimeout(ctx, VisibleTime)
 	defer cancel()
 	await := func(ctx context.Context, m catalog.Member) (applied bool, err error) {
-		if !l.members.Alive(m.ID) {
+		if !l.members.Works(m.ID) {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, VisibleTime-l.leaseAge(ctx, m.ID, index))
 			defer cancel()

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/node/internal/gossip"
+	"symkeep/node/internal/livepeers"
 	"symkeep/raftfsm"
 )
 
@@ -27,11 +28,14 @@ type Directory struct {
 	gossip  *gossip.Gossip
 	peers   *peerapi.Client
 	started time.Time
+	health  *livepeers.View
 }
 
 // New returns the directory of the node self, which others reach at addr. Gossip has been running since started.
 func New(self catalog.NodeID, addr string, fsm *raftfsm.FSM, g *gossip.Gossip, peers *peerapi.Client, started time.Time) *Directory {
-	return &Directory{self: self, addr: addr, fsm: fsm, gossip: g, peers: peers, started: started}
+	d := &Directory{self: self, addr: addr, fsm: fsm, gossip: g, peers: peers, started: started}
+	d.health = livepeers.New(self, d)
+	return d
 }
 
 // All returns the member table of the catalog.
@@ -86,6 +90,13 @@ func (d *Directory) DeadFor(id catalog.NodeID) time.Duration {
 
 // Alive reports whether DeadFor is 0.
 func (d *Directory) Alive(id catalog.NodeID) bool { return d.DeadFor(id) == 0 }
+
+// Works reports whether a member is alive, and its peer port works in both directions. It may be wrong for a few seconds, so use it only
+// to choose between members, or to avoid waiting for one.
+func (d *Directory) Works(id catalog.NodeID) bool { return d.health.Works(id) }
+
+// Health returns the view on which Works is based. The node must run it.
+func (d *Directory) Health() *livepeers.View { return d.health }
 
 // PlannedAbsence returns how much longer a member is in maintenance, and 0 if it is not.
 func (d *Directory) PlannedAbsence(m catalog.Member) time.Duration {

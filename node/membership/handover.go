@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/leader"
+	"symkeep/node/members"
 )
 
 const (
@@ -39,41 +41,62 @@ func (s *Service) TransferLeader(ctx context.Context, req api.NodeRequest) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	old, err := s.awaitLeader(ctx, r)
-	if err != nil || old == to {
-		return err
-	}
+	var old catalog.NodeID
 	for {
-		_, id := r.LeaderWithID()
-		now, err := catalog.NodeID(id), leader.ErrNoLeader
+		now, err := s.findLeader(ctx, r)
+		old = cmp.Or(old, now)
 		switch {
-		case now == "":
+		case err != nil:
 		case now == to, now != old && to == "": // also if the answer to the previous attempt was lost
-			if err = s.leader.ConfirmApplied(ctx); err == nil {
+			if err = s.confirmLeader(ctx, r, now); err == nil {
 				return nil
 			}
-		default:
+		case knowsLeader(r):
 			err = s.leader.AskOnce(ctx, transferTimeout, func() error { return s.HandOver(ctx, to) },
 				func(ctx context.Context, addr string) error { return s.peers.TransferLeader(ctx, addr, to) })
+		default:
+			err = s.peers.TransferLeader(ctx, s.members.PeerAddr(now), to)
 		}
 		if err != nil && !leader.Retriable(ctx, err) {
 			return err
 		}
-		if !sleep.For(ctx, leaderPoll) {
-			return fmt.Errorf("leadership was not transferred: %v: %w", err, catalog.ErrUnavailable)
+		if sleep.For(ctx, leaderPoll) {
+			continue
 		}
+		if old == "" {
+			return leader.ErrNoLeader
+		}
+		return fmt.Errorf("leadership was not transferred: %v: %w", err, catalog.ErrUnavailable)
 	}
 }
 
-func (s *Service) awaitLeader(ctx context.Context, r *raft.Raft) (catalog.NodeID, error) {
-	for {
-		if _, id := r.LeaderWithID(); id != "" {
-			return catalog.NodeID(id), nil
-		}
-		if !sleep.For(ctx, leaderPoll) {
-			return "", leader.ErrNoLeader
+func knowsLeader(r *raft.Raft) bool {
+	_, id := r.LeaderWithID()
+	return id != ""
+}
+
+// findLeader returns the leader. No heartbeats arrive at a node whose peer port is blocked, so it has to ask the voters.
+func (s *Service) findLeader(ctx context.Context, r *raft.Raft) (catalog.NodeID, error) {
+	if _, id := r.LeaderWithID(); id != "" {
+		return catalog.NodeID(id), nil
+	}
+	voters := s.leader.Voters()
+	others := slices.DeleteFunc(s.members.Others(), func(m catalog.Member) bool { return !slices.Contains(voters, m.ID) })
+	for a := range members.Ask(ctx, others, s.members.Status) {
+		if a.Err == nil && a.Value.IsLeader {
+			return a.Member.ID, nil
 		}
 	}
+	return "", leader.ErrNoLeader
+}
+
+// confirmLeader returns nil if a majority confirms the result of findLeader.
+func (s *Service) confirmLeader(ctx context.Context, r *raft.Raft, id catalog.NodeID) error {
+	if knowsLeader(r) {
+		return s.leader.ConfirmApplied(ctx)
+	}
+	_, err := s.peers.ReadIndex(peerapi.WithLeaseHolder(ctx, s.self), s.members.PeerAddr(id))
+	return err
 }
 
 // HandOver makes another voter the leader instead of this node: to, or the best one if to is empty. Errors wrap

@@ -134,7 +134,7 @@ func (s *Service) askMembers(ctx context.Context) (sum []misses.Miss, silent []s
 	defer cancel()
 	all := [][]misses.Miss{s.counts.All(time.Now())}
 	for a := range members.Ask(ctx, s.members.Others(), func(ctx context.Context, m catalog.Member) ([]misses.Miss, error) {
-		if !s.members.Alive(m.ID) {
+		if !s.members.Works(m.ID) {
 			return nil, fmt.Errorf("node %s is dead: %w", m.Name, catalog.ErrUnavailable)
 		}
 		return s.peers.Misses(ctx, s.members.AddrOf(m))

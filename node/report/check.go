@@ -532,7 +532,7 @@ func (in *inspection) alarms(l *checklist) string {
 		switch {
 		case name == "":
 			name = string(a.Node) // the node was removed, so only an operator can end its alarms
-		case a.Code == catalog.AlarmClock || a.Code == catalog.AlarmNodeDead || a.Code.IsTemporary():
+		case a.Code == catalog.AlarmClock || a.Code == catalog.AlarmNodeDead || a.Code == catalog.AlarmNodeUnreachable || a.Code.IsTemporary():
 			do = "fix the cause; the alarm then clears automatically"
 		}
 		l.add(level, name, do, "%s: %s", a.Code, a.Text)

@@ -9,10 +9,10 @@ import (
 	"symkeep/internal/sys/sleep"
 )
 
-// deadAlarmAfter is how long a member may be dead without an alarm. A restart of its process takes less.
+// deadAlarmAfter is how long a member may be dead or unreachable without an alarm. A restart of its process takes less.
 const deadAlarmAfter = 30 * time.Second
 
-// RunDeadAlarms raises and clears the alarms about dead members until ctx ends. It runs on the leader.
+// RunDeadAlarms raises and clears the alarms about dead and unreachable members until ctx ends. It runs on the leader.
 func (r *Reporter) RunDeadAlarms(ctx context.Context) error {
 	for sleep.For(ctx, alarmPoll) {
 		for _, m := range r.members.All() {
@@ -20,12 +20,18 @@ func (r *Reporter) RunDeadAlarms(ctx context.Context) error {
 			if text == "" && !r.seenOrExcused(m) {
 				continue // a former leader may have raised the alarm
 			}
-			if err := r.alarms.raiseAbout(ctx, m.ID, catalog.AlarmNodeDead, text); err != nil && ctx.Err() == nil {
-				r.log.Warn("cannot update an alarm", "alarm", string(catalog.AlarmNodeDead), "peer", string(m.ID), "err", err)
-			}
+			r.updateAlarm(ctx, m.ID, catalog.AlarmNodeDead, text)
 		}
+		r.updateUnreachableAlarms(ctx)
 	}
 	return nil
+}
+
+// updateAlarm raises an alarm about a member, or clears it if the text is empty.
+func (r *Reporter) updateAlarm(ctx context.Context, id catalog.NodeID, code catalog.AlarmCode, text string) {
+	if err := r.alarms.raiseAbout(ctx, id, code, text); err != nil && ctx.Err() == nil {
+		r.log.Warn("cannot update an alarm", "alarm", string(code), "peer", string(id), "err", err)
+	}
 }
 
 // deadAlarmText returns the text of the alarm about a member, or an empty text if this node knows no reason for the alarm.

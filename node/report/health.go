@@ -158,7 +158,7 @@ func fullness(d api.DiskStatus) string {
 // its alarm.
 func makesUnhealthy(code catalog.AlarmCode) bool {
 	switch code {
-	case catalog.AlarmDiverged, catalog.AlarmSuspectDisk, catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmStuck:
+	case catalog.AlarmDiverged, catalog.AlarmSuspectDisk, catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmStuck, catalog.AlarmNodeUnreachable:
 		return true
 	}
 	return false

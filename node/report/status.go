@@ -302,6 +302,9 @@ func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 	if p == health.ForRollout {
 		return append(checks, r.rollout.Checks()...)
 	}
+	if err := r.isolationError(); err != nil {
+		checks = append(checks, health.Check{Name: "peers", Err: err})
+	}
 	if p != health.ForIngest {
 		return checks
 	}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,13 +71,17 @@ const (
 func (r *Reporter) storageError(ctx context.Context) error {
 	s := storage{need: catalog.WriteQuorum(r.fsm.Settings().Replicas, len(r.members.All()))}
 	s.add(r.name, "", r.disk.Status())
-	others := r.members.Others()
-	slices.SortStableFunc(others, func(a, b catalog.Member) int { // also ask members that gossip calls dead, but ask them last
-		return cmp.Compare(r.members.DeadFor(a.ID), r.members.DeadFor(b.ID))
-	})
+	var working, others []catalog.Member
+	for _, m := range r.members.Others() {
+		if r.members.Works(m.ID) {
+			working = append(working, m)
+		} else {
+			others = append(others, m)
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, storagePatience)
 	defer cancel()
-	for some := range slices.Chunk(others, storageAsked) {
+	for some := range slices.Chunk(append(working, others...), storageAsked) { // the others may work after all
 		if s.spare() >= 0 {
 			return nil
 		}

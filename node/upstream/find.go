@@ -166,7 +166,7 @@ func (s *Service) askMember(ctx context.Context, m catalog.Member, q peerapi.Ups
 	defer cancel()
 	watching.Go(func() {
 		for sleep.For(ctx, time.Second) {
-			if !s.cfg.Members.Alive(m.ID) {
+			if !s.cfg.Members.Works(m.ID) {
 				cancel()
 			}
 		}
@@ -195,9 +195,9 @@ func (s *Service) homes(k symid.Key) []catalog.Member {
 	return running
 }
 
-// running returns this node and the other members that are alive.
+// running returns this node and the other members that work.
 func (s *Service) running() []catalog.Member {
-	return slices.DeleteFunc(slices.Clone(s.cfg.Members.All()), func(m catalog.Member) bool { return m.ID != s.cfg.Self && !s.cfg.Members.Alive(m.ID) })
+	return slices.DeleteFunc(slices.Clone(s.cfg.Members.All()), func(m catalog.Member) bool { return m.ID != s.cfg.Self && !s.cfg.Members.Works(m.ID) })
 }
 
 // Explain says what the upstreams have for a lookup for which no package has a file. It fetches nothing. The result is empty if there

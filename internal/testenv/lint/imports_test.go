@@ -26,7 +26,7 @@ var layers = [][]string{
 	{
 		"internal/api", "internal/files/sourcebundle", "internal/files/srcindex", "internal/files/symstore",
 		"internal/serve/share", "internal/store/blobstore", "internal/store/bucket/repo", "internal/validate",
-		"node/internal/gossip", "node/internal/unfinished", "node/internal/verdictcache",
+		"node/internal/fanout", "node/internal/gossip", "node/internal/unfinished", "node/internal/verdictcache",
 	},
 	{
 		"internal/crash/cause", "internal/crash/loaded", "internal/crash/signature", "internal/crash/unwind",
@@ -38,7 +38,7 @@ var layers = [][]string{
 	{"agent", "internal/crash/inputs", "internal/notify", "internal/webui", "raftfsm", "replication", "symhttp"},
 	// The other parts of a node reach the cluster through node/cluster.
 	{
-		"node/cluster", "node/clusterkey", "node/datadir", "node/internal/clock", "node/internal/fanout", "node/internal/livepeers",
+		"node/cluster", "node/clusterkey", "node/datadir", "node/internal/clock", "node/internal/livepeers",
 		"node/internal/membudget", "node/liblog", "node/programs", "node/suspend",
 	},
 	{

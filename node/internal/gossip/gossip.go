@@ -21,7 +21,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -70,7 +69,7 @@ type Gossip struct {
 
 	current atomic.Pointer[instance]
 
-	mu     sync.Mutex // guards stop, so that Leave never follows it
+	locked chan struct{} // see lock
 	closed bool
 
 	unjoined atomic.Pointer[error] // why the newest attempt of Run to join reached nobody
@@ -109,7 +108,7 @@ func New(cfg Config) (*Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	g := &Gossip{cfg: cfg, log: cfg.Logger, kick: make(chan struct{}, 1)}
+	g := &Gossip{cfg: cfg, log: cfg.Logger, kick: make(chan struct{}, 1), locked: make(chan struct{}, 1)}
 	g.table = newTable(cfg.Self, encoded, cfg.Now)
 	mc, err := memberlistConfig(cfg, g.table)
 	if err != nil {
@@ -184,6 +183,13 @@ func resolve(host string) (net.IP, error) {
 	return ips[0], nil
 }
 
+// lock guards closed, so that no announcement follows Close. Its holder waits for the network, so it uses a channel: a goroutine that
+// waits for a sync.Mutex stops the virtual time of tests.
+func (g *Gossip) lock() (unlock func()) {
+	g.locked <- struct{}{}
+	return func() { <-g.locked }
+}
+
 // Addr returns the advertised host:port.
 func (g *Gossip) Addr() string { return g.current.Load().addr }
 
@@ -192,8 +198,7 @@ const leaveTimeout = time.Second
 // Readdress changes the advertised IP. memberlist accepts another address only of a node that has left or is dead, so
 // this one leaves first. Nodes that do not hear of that take some ten seconds.
 func (g *Gossip) Readdress(ip netip.Addr) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	defer g.lock()()
 	if g.closed {
 		return nil
 	}
@@ -276,8 +281,7 @@ func joinReason(err error) string {
 // until the word is out. They show it as left at once. A node that restarts must
 // not call it.
 func (g *Gossip) Leave(timeout time.Duration) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	defer g.lock()()
 	if g.closed {
 		return errors.New("gossip: leave: already stopped")
 	}
@@ -297,8 +301,7 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 
 // Close stops listening without a word: the others find this node dead.
 func (g *Gossip) Close() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	defer g.lock()()
 	if g.closed {
 		return nil
 	}

@@ -32,6 +32,10 @@ const (
 	Bootstrapping Flags = 1 << 3 // started empty with --bootstrap-expect, so it may create a cluster
 
 	hasBootstrap Flags = 1 << 4 // only in the encoded form
+
+	// A member announces at most one of these. Older versions announce neither.
+	Connected Flags = 1 << 5 // is ready, and reaches the peer ports of a majority of the voters
+	Isolated  Flags = 1 << 6 // does not reach that majority, although it is running
 )
 
 // Bootstrap is what a node announces while a cluster is being created with --bootstrap-expect. Only the node that has created the

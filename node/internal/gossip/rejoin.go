@@ -149,8 +149,7 @@ func (g *Gossip) spread(ctx context.Context) error {
 }
 
 func (g *Gossip) update(timeout time.Duration) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	defer g.lock()()
 	if g.closed {
 		return nil
 	}

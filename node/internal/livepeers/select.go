@@ -1,4 +1,3 @@
-// Package livepeers selects the members that a node can currently send requests to.
 package livepeers
 
 import "symkeep/internal/catalog"

@@ -1,0 +1,152 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"symkeep/internal/api/health"
+	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/gossip"
+	"symkeep/node/internal/livepeers"
+	"symkeep/node/leader"
+)
+
+// This file decides whether this node should lead, and tells the other members how well it works.
+
+const (
+	fitnessEvery     = time.Second
+	badDiskRetry     = time.Minute // between two attempts to hand over leadership
+	unreachableRetry = 5 * time.Second
+)
+
+var (
+	errUnreachable = errors.New("a majority of the voters cannot reach the node's peer port")
+	errIsolated    = errors.New("the node cannot reach the peer ports of a majority of the voters")
+)
+
+// workingCluster is the cluster.Client for parts that choose between members. For them, a hung member is as useless as a dead one.
+type workingCluster struct{ *leader.Link }
+
+// Alive implements cluster.Client.
+func (c workingCluster) Alive(id catalog.NodeID) bool { return c.Works(id) }
+
+// runPings tests the peer ports of the other members.
+func (n *Node) runPings(ctx context.Context) error {
+	c, err := n.awaitConsensus(ctx)
+	if err != nil {
+		return nil
+	}
+	roles := func() livepeers.Roles {
+		_, id := c.raft.LeaderWithID()
+		return livepeers.Roles{Leader: catalog.NodeID(id), Voters: n.leader.Voters()}
+	}
+	n.members.Health().Run(ctx, livepeers.Config{Ping: n.peers.Ping, Roles: roles, Logger: n.log.With("node", n.name)})
+	return nil
+}
+
+// runAnnouncements tells the other members through gossip whether this node reaches the majority.
+func (n *Node) runAnnouncements(ctx context.Context) error {
+	if _, err := n.awaitConsensus(ctx); err != nil {
+		return nil
+	}
+	var announced gossip.Flags
+	for sleep.For(ctx, fitnessEvery) {
+		flags := n.connectionFlags(ctx)
+		if flags == announced {
+			continue
+		}
+		if err := n.gossip.SetMeta(func(m *gossip.Meta) { m.Flags = m.Flags&^announced | flags }); err != nil {
+			return err
+		}
+		if announced == gossip.Isolated {
+			n.repl.Hurry()
+		}
+		announced = flags
+	}
+	return nil
+}
+
+func (n *Node) connectionFlags(ctx context.Context) gossip.Flags {
+	if n.fsm.MemberCount() < 2 {
+		return 0
+	}
+	view, voters := n.members.Health(), n.leader.Voters()
+	hasFailed := func(c health.Check) bool { return c.Err != nil }
+	switch {
+	case view.Isolated(voters):
+		return gossip.Isolated
+	case view.ReachesMajority(voters) && !slices.ContainsFunc(n.reporter.Ready(ctx, health.ForServe), hasFailed):
+		return gossip.Connected
+	}
+	return 0
+}
+
+// runHandOvers makes another voter the leader if this node is unreachable, or has a bad disk.
+func (n *Node) runHandOvers(ctx context.Context) error {
+	var triedNetwork, triedDisk time.Time
+	for sleep.For(ctx, fitnessEvery) {
+		if !n.leader.Leads() || n.fsm.MemberCount() < 2 {
+			continue
+		}
+		view, voters := n.members.Health(), n.leader.Voters()
+		if view.Unreachable(voters) && time.Since(triedNetwork) > unreachableRetry {
+			triedNetwork = time.Now()
+			n.HandOverToFit(ctx, errUnreachable)
+			continue
+		}
+		if time.Since(triedDisk) <= badDiskRetry {
+			continue
+		}
+		if cause := n.disk.HealthError(); cause != nil {
+			triedDisk = time.Now()
+			n.HandOverToFit(ctx, cause)
+		} else if faster := view.FasterLeaders(voters); len(faster) > 0 {
+			triedDisk = time.Now()
+			n.handOverToFaster(ctx, faster)
+		}
+	}
+	return nil
+}
+
+// handOverToFaster makes the first of the voters that is fit to lead the leader.
+func (n *Node) handOverToFaster(ctx context.Context, voters []catalog.NodeID) {
+	for _, id := range voters {
+		m, err := n.fsm.Member(id)
+		if err != nil || n.members.PlannedAbsence(m) > 0 {
+			continue
+		}
+		err = n.memberChanges.HandOver(ctx, id)
+		if err == nil || !n.leader.Leads() { // the voter may win a moment after the transfer has timed out
+			n.members.Health().RecordHandOver()
+			n.log.Warn("stepped down as leader, because another voter's disk is much faster", "node", n.name, "peer", m.Name)
+			return
+		}
+		n.log.Warn("cannot transfer leadership to a voter with a faster disk", "node", n.name, "peer", m.Name, "err", err)
+	}
+}
+
+// unfit returns why another member should lead, and why no member should hand leadership to this one.
+func (n *Node) unfit() error {
+	if err := n.stopError(); err != nil {
+		return err
+	}
+	if n.Leaving() {
+		return errors.New("the node is leaving the cluster")
+	}
+	if err := n.end.failed(); err != nil {
+		return err
+	}
+	if err := n.unconfirmedError(); err != nil {
+		return err
+	}
+	switch view, voters := n.members.Health(), n.leader.Voters(); {
+	case view.Unreachable(voters):
+		return errUnreachable
+	case view.Isolated(voters):
+		return errIsolated
+	}
+	return n.disk.HealthError()
+}

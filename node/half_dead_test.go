@@ -1,0 +1,231 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+)
+
+// A faultyCluster is three nodes whose peer ports and disks can fail while their gossip works.
+type faultyCluster struct {
+	t         *testing.T
+	nodes     []*testNode
+	in, out   map[*testNode]*memnet.Host // own the listeners and the outgoing connections
+	syncDelay map[*testNode]*atomic.Int64
+	pushes    uint64
+}
+
+func startFaultyCluster(t *testing.T) *faultyCluster {
+	c := &faultyCluster{t: t, in: map[*testNode]*memnet.Host{}, out: map[*testNode]*memnet.Host{}, syncDelay: map[*testNode]*atomic.Int64{}}
+	for i := range 3 {
+		n, delay := newTestNode(t, fmt.Sprint("n", i+1)), new(atomic.Int64)
+		c.in[n], c.out[n], c.syncDelay[n] = testNet.NewHost(), testNet.NewHost(), delay
+		n.cfg.network.listen, n.cfg.network.dial = c.in[n].Listen, c.out[n].DialContext
+		n.cfg.syncProbe = func(*os.File) error {
+			time.Sleep(time.Duration(delay.Load()))
+			return nil
+		}
+		if i > 0 {
+			n.cfg.Join = []string{c.nodes[0].gossip.Addr()}
+		}
+		n.start()
+		c.nodes = append(c.nodes, n)
+	}
+	byRole(t, c.nodes)
+	return c
+}
+
+// block drops the packets of all connections from some nodes to the peer ports of others.
+func (c *faultyCluster) block(from, to []*testNode) (heal func()) {
+	var dialers, listeners []*memnet.Host
+	for _, n := range from {
+		dialers = append(dialers, c.out[n])
+	}
+	for _, n := range to {
+		listeners = append(listeners, c.in[n])
+	}
+	return testNet.Partition(dialers, listeners)
+}
+
+// push pushes new files. It returns how long the upload and the commit took, and how long the verdict.
+func (c *faultyCluster) push(through *testNode) (files []content, upload, verdict time.Duration) {
+	for range 4 {
+		c.pushes++
+		files = append(files, breakpad(c.pushes, 200))
+	}
+	id := through.open(fmt.Sprint("push ", c.pushes), files...)
+	begun := time.Now()
+	through.commit(id, files...)
+	upload = time.Since(begun)
+	if st := through.await(id); st.State != catalog.StateGood {
+		c.t.Fatalf("package %s is %s, want good", id, st.State)
+	}
+	return files, upload, time.Since(begun) - upload
+}
+
+// wantQuickPushes expects that no timeout delays a push, and that each file is stored twice. Only polling takes virtual time.
+func (c *faultyCluster) wantQuickPushes(through ...*testNode) {
+	c.t.Helper()
+	for _, n := range through {
+		files, upload, verdict := c.push(n)
+		if upload >= 250*time.Millisecond || verdict >= time.Second {
+			c.t.Errorf("through %s, the upload took %s and the verdict %s, want no wait for a hung member", n.cfg.Name, upload, verdict)
+		}
+		for _, f := range files {
+			if row, err := n.fsm.Blob(f.digest()); len(row.Holders) < 2 {
+				c.t.Errorf("%s was acknowledged with the replicas %v (%v), want two", f.path, row.Holders, err)
+			}
+		}
+	}
+}
+
+// awaitAlarms waits until a node's catalog has exactly the wanted alarms, each written as "NODE CODE". It returns their texts.
+func (n *testNode) awaitAlarms(limit time.Duration, want ...string) (texts string) {
+	n.t.Helper()
+	var got []string
+	eventually(n.t, limit, func() bool {
+		got, texts = nil, ""
+		for _, a := range n.fsm.Alarms() {
+			got, texts = append(got, n.members.NameOf(a.Node)+" "+string(a.Code)), texts+a.Text
+		}
+		return slices.Equal(got, want)
+	}, func() string { return fmt.Sprintf("alarms = %q (%s), want %q", got, texts, want) })
+	return texts
+}
+
+func (n *testNode) wantReady(query string, want bool) {
+	n.t.Helper()
+	if status, body := n.get("/readyz" + query); (status == http.StatusOK) != want {
+		n.t.Errorf("/readyz%s on %s = %d %s, want ready: %t", query, n.cfg.Name, status, body, want)
+	}
+}
+
+func (c *faultyCluster) term() uint64 { return c.nodes[0].leader.Raft().CurrentTerm() }
+
+func TestUnreachableLeader(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		old, others := leaderOf(t, c.nodes...)
+		heal, blocked := c.block(others, []*testNode{old}), time.Now()
+		lead, _ := leaderOf(t, others...)
+		files, _, _ := c.push(others[0])
+		if took := time.Since(blocked); took > 20*time.Second {
+			t.Errorf("the first push ended %s after the leader's peer port was blocked, want at most 20 s", took)
+		}
+		old.neverMisses(files[0])
+		time.Sleep(time.Until(blocked.Add(20 * time.Second)))
+		c.wantQuickPushes(others...)
+		text := lead.awaitAlarms(20*time.Second, old.cfg.Name+" node-unreachable")
+		if !strings.Contains(text, "peer port "+old.peerAdvertised) {
+			t.Errorf("alarm %q does not name the port %s", text, old.peerAdvertised)
+		}
+
+		if err := old.TransferLeader(t.Context(), api.NodeRequest{}); err != nil || lead.leader.Leads() {
+			t.Errorf("TransferLeader through the node that gets no heartbeats = %v, want nil and another leader", err)
+		}
+		heal()
+		others[0].awaitAlarms(20 * time.Second)
+	})
+}
+
+// TestHungFollower blocks a follower's peer port, and then its outgoing connections.
+func TestHungFollower(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		lead, followers := leaderOf(t, c.nodes...)
+		hung, healthy, term := followers[:1], []*testNode{lead, followers[1]}, c.term()
+		for _, outgoing := range []bool{false, true} {
+			from, to := healthy, hung
+			if outgoing {
+				from, to = hung, healthy
+			}
+			heal := c.block(from, to)
+			time.Sleep(20 * time.Second)
+			c.wantQuickPushes(healthy...)
+			lead.awaitAlarms(0)
+			hung[0].wantReady("", !outgoing)
+			lead.wantReady("?for=ingest", true)
+
+			text := lead.awaitAlarms(20*time.Second, hung[0].cfg.Name+" node-unreachable")
+			if !strings.Contains(text, to[0].peerAdvertised) {
+				t.Errorf("alarm %q does not name the port %s", text, to[0].peerAdvertised)
+			}
+			if lead.confirmed().Healthy || len(lead.deadForLong()) > 0 || !lead.members.Alive(hung[0].id.Node) {
+				t.Error("want an unhealthy cluster in which the member is not dead")
+			}
+			heal()
+			lead.awaitAlarms(20 * time.Second)
+			awaitHealthy(t, c.nodes...)
+			hung[0].wantReady("", true)
+			eventually(t, 10*time.Second, func() bool { return followers[1].members.Works(hung[0].id.Node) },
+				func() string { return "the member is not used again" })
+		}
+		if c.term() != term {
+			t.Errorf("term = %d, want %d: a broken follower has unseated the leader", c.term(), term)
+		}
+
+		defer c.block(c.nodes, c.nodes)()
+		time.Sleep(20 * time.Second)
+		for _, n := range c.nodes { // no node could do better
+			n.wantReady("", true)
+		}
+	})
+}
+
+// TestVerdictAwaitsLeaseOfSuspect has a follower that only one node can't reach. It still gets leases from the leader.
+func TestVerdictAwaitsLeaseOfSuspect(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		_, followers := leaderOf(t, c.nodes...)
+		through, suspect := followers[0], followers[1]
+		defer c.block(followers[:1], followers[1:])()
+		c.push(through)
+		eventually(t, 10*time.Second, func() bool { return !through.members.Works(suspect.id.Node) },
+			func() string { return "a slow request has not led to a suspicion" })
+		f := breakpad(100, 200)
+		if status, _ := suspect.get(f.lookup()); status != http.StatusNotFound {
+			t.Fatalf("a miss before the push = %d, want 404", status)
+		}
+		suspect.logDisk.stall(2 * time.Second)
+		through.push("leased", f)
+		suspect.neverMisses(f)
+	})
+}
+
+func TestLeaderWithSlowDisk(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		old, others := leaderOf(t, c.nodes...)
+		c.syncDelay[old].Store(int64(500 * time.Millisecond))
+		c.syncDelay[others[0]].Store(int64(110 * time.Millisecond))
+		time.Sleep(30 * time.Second)
+		if !old.leader.Leads() {
+			t.Fatal("the leader has handed over within 30 seconds")
+		}
+		if lead, _ := leaderOf(t, others...); lead != others[1] {
+			t.Fatalf("the new leader is %s, want the voter with the fastest disk", lead.cfg.Name)
+		}
+		c.syncDelay[others[0]].Store(0)
+		old.awaitAlarms(time.Minute, old.cfg.Name+" "+string(catalog.AlarmDiskSlow))
+		old.wantReady("?for=ingest", true)
+		c.push(old)
+
+		term := c.term()
+		c.syncDelay[old].Store(0)
+		c.syncDelay[others[1]].Store(int64(500 * time.Millisecond))
+		old.awaitAlarms(time.Minute, others[1].cfg.Name+" "+string(catalog.AlarmDiskSlow))
+		time.Sleep(5 * time.Second)
+		if c.term() != term {
+			t.Error("leadership has moved twice within ten minutes")
+		}
+	})
+}

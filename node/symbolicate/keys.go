@@ -134,7 +134,7 @@ func (m moduleKeys) addByDebugID(ctx context.Context, l Locator) error {
 func (s *Service) addByImage(ctx context.Context, m moduleKeys, image catalog.Candidate) error {
 	f, err := s.views(ctx).File(image.Package, image.File)
 	if err != nil || f.Kind != catalog.KindPE || len(f.IDs) == 0 || f.IDs[0].DebugID == "" {
-		return err
+		return notLocal(err)
 	}
 	id, err := symid.ParseDebugID(f.IDs[0].DebugID)
 	if err != nil {
@@ -196,4 +196,13 @@ func debugIDOf(k symid.Key) symid.DebugID {
 // isPortable reports whether a key is for a portable PDB, which describes no native code.
 func isPortable(k symid.Key) bool {
 	return k.Kind == symid.KindPDB && debugIDOf(k).Age == symid.PortableAge
+}
+
+// notLocal converts an error about the rows of a file that was just located. Another member may have found it, because this node's catalog
+// is behind or corrupt, so the client should try again.
+func notLocal(err error) error {
+	if !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	return fmt.Errorf("a file was found, but this node's catalog doesn't describe it: %w", catalog.ErrUnavailable)
 }

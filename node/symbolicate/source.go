@@ -102,7 +102,7 @@ func (s *Service) sourceBeside(ctx context.Context, debug symid.Key, owner catal
 	}
 	first, err := fsm.Package(owner)
 	if err != nil {
-		return catalog.Candidate{}, false, err
+		return catalog.Candidate{}, false, notLocal(err)
 	}
 	copies, err := fsm.LookupAll(debug.Index(), maxCopies)
 	for _, other := range copies {

@@ -18,6 +18,7 @@ func (views Views) Blob(d catalog.Digest) (catalog.Blob, error) {
 	err := views.read(func(tx *bolt.Tx) error {
 		r := schema.BlobByDigest(tx, d)
 		if r == nil {
+			checkNoBlob(tx, d)
 			return fmt.Errorf("blob %s is not in the catalog: %w", d, catalog.ErrNotFound)
 		}
 		b = views.head().Blob(d, r)
@@ -109,10 +110,7 @@ func (views Views) NeededBy(d catalog.Digest, limit int) (names []catalog.Packag
 	err = views.read(func(tx *bolt.Tx) error {
 		c := references(tx, d, func(class postings.Class) bool { return !isDeleted(class.State) })
 		for k, _ := c.Seek(d[:]); bytes.HasPrefix(k, d[:]) && len(names) < limit; k, _ = c.Skip(k) {
-			r, err := schema.PackageByID(tx, catalog.PackageID(k[len(d):len(d)+schema.PackageLen]))
-			if err != nil {
-				return err
-			}
+			r := referencedPackage(tx, catalog.PackageID(k[len(d):len(d)+schema.PackageLen]))
 			if !isDeleted(r.State) && (len(names) == 0 || names[len(names)-1].ID != r.ID) {
 				names = append(names, catalog.PackageName{ID: r.ID, Product: r.Product, Version: r.Version})
 			}

@@ -219,6 +219,8 @@ func (b *packageBuilds) found() (builds []Build, err error) {
 	for _, f := range b.files {
 		if row := schema.FileByNo(b.tx.Tx, b.id, f.no); row != nil {
 			builds = append(builds, Build{p.Package, p.Shown(row, f.no), b.also(f.same)})
+		} else {
+			checkNoFile(p, f.no)
 		}
 	}
 	return builds, nil

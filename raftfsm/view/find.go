@@ -267,10 +267,11 @@ func (s *seeker) encodedLimit(id []byte) string {
 	return string(v[16:])
 }
 
-// verdict does the same as schema.Visible, but reuses the cursor of the seeker.
+// verdict does the same as schema.Visible for the package of a candidate row, but reuses the cursor of the seeker.
 func (s *seeker) verdict(id []byte) (token, index uint64, ok bool) {
 	k, v := s.visible.Seek(id)
 	if !bytes.Equal(k, id) {
+		s.checkNotGood(id)
 		return 0, 0, false
 	}
 	return binary.BigEndian.Uint64(v), binary.BigEndian.Uint64(v[8:]), true

@@ -149,8 +149,8 @@ func unserved(tx scopedTx, key symid.IndexKey, limit int) (found []catalog.Candi
 			continue
 		}
 		row := schema.DecodeCandidate(k, len(prefix))
-		p, err := schema.PackageByID(tx.Tx, row.Pkg)
-		if err == nil && (p.ActiveToken() == 0 || p.ActiveToken() == binary.BigEndian.Uint64(v)) {
+		p := referencedPackage(tx.Tx, row.Pkg)
+		if p.ActiveToken() == 0 || p.ActiveToken() == binary.BigEndian.Uint64(v) {
 			found = append(found, row.Candidate(v, p.VerdictIndex, p.State))
 		}
 		k, v = c.Next()

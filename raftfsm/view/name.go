@@ -43,10 +43,7 @@ func (views Views) Carriers(name string, limit int) ([]Carrier, error) {
 			row := schema.DecodeName(k, len(folded))
 			if key := row.Key(); !seen[key] {
 				seen[key] = true
-				p, err := schema.PackageByID(tx, row.Pkg)
-				if err != nil {
-					return err
-				}
+				p := referencedPackage(tx, row.Pkg)
 				found = append(found, Carrier{key, p.Package})
 			}
 			k, _ = c.Prev()
@@ -111,6 +108,9 @@ func (views Views) PathOf(c catalog.Candidate) (name string, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		v := tx.Bucket(schema.BucketFiles).Get(schema.FileKey(c.Package, c.File))
 		if len(v) < schema.FileHeadLen {
+			if r, err := optionalPackage(tx, c.Package); err == nil {
+				checkNoFile(r, c.File)
+			}
 			return nil
 		}
 		if name, err = schema.PeekPath(v); err != nil {
@@ -230,9 +230,9 @@ func (w *waitingScan) stuck(tx *bolt.Tx, n int) error {
 }
 
 func (w *waitingScan) packageOf(tx *bolt.Tx, id []byte) error {
-	r, err := schema.PackageByID(tx, catalog.PackageID(id))
-	if err != nil || w.products.Excludes(r.Product) {
-		return err
+	r := referencedPackage(tx, catalog.PackageID(id))
+	if w.products.Excludes(r.Product) {
+		return nil
 	}
 	c := tx.Bucket(schema.BucketFiles).Cursor()
 	for k, v := c.Seek(id); k != nil && bytes.HasPrefix(k, id) && !w.full(); k, v = c.Next() {

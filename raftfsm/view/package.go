@@ -38,11 +38,8 @@ func (views Views) PackageWithKey(key string) (catalog.Package, error) {
 		if id == nil {
 			return fmt.Errorf("no package has this idempotency key: %w", catalog.ErrNotFound)
 		}
-		r, err := schema.PackageByID(tx, catalog.PackageID(id))
-		if err == nil {
-			p = r.Package
-		}
-		return err
+		p = referencedPackage(tx, catalog.PackageID(id)).Package
+		return nil
 	})
 	return p, err
 }
@@ -72,10 +69,18 @@ func (views Views) Files(id catalog.PackageID, after, limit int) ([]catalog.File
 			return err
 		}
 		c := tx.Bucket(schema.BucketFiles).Cursor()
-		for k, v := c.Seek(schema.FileKey(id, after+1)); k != nil && bytes.HasPrefix(k, []byte(id)) && len(files) < limit; k, v = c.Next() {
+		next := after + 1
+		for k, v := c.Seek(schema.FileKey(id, next)); k != nil && bytes.HasPrefix(k, []byte(id)) && len(files) < limit; k, v = c.Next() {
 			file := r.Shown(schema.DecodeFile(v), schema.FileNo(k))
+			if file.No != next {
+				checkNoFile(r, next)
+			}
+			next = file.No + 1
 			file.Findings = findings(views.in(tx), r, file.No, 0, maxShownFindings)
 			files = append(files, file)
+		}
+		if len(files) < limit {
+			checkNoFile(r, next)
 		}
 		return nil
 	})
@@ -110,6 +115,7 @@ func (views Views) File(id catalog.PackageID, no int) (catalog.File, error) {
 		}
 		row := schema.FileByNo(tx, id, no)
 		if no < 0 || row == nil {
+			checkNoFile(r, no)
 			return fmt.Errorf("package %s has no file %d: %w", id, no, catalog.ErrNotFound)
 		}
 		file = r.Shown(row, no)
@@ -148,10 +154,7 @@ func (views Views) packagesOf(bucket []byte, limit int) ([]catalog.Package, erro
 	err := views.read(func(tx *bolt.Tx) error {
 		c := tx.Bucket(bucket).Cursor()
 		for k, _ := c.First(); k != nil && len(page) < limit; k, _ = c.Next() {
-			r, err := schema.PackageByID(tx, catalog.PackageID(k[8:]))
-			if err != nil {
-				return err
-			}
+			r := referencedPackage(tx, catalog.PackageID(k[8:]))
 			page = append(page, r.Package)
 		}
 		return nil

@@ -18,11 +18,10 @@ func (views Views) PendingBefore(index uint64) ([]catalog.Package, error) {
 	var pending []catalog.Package
 	err := views.read(func(tx *bolt.Tx) error {
 		add := func(key, _ []byte) error {
-			row, err := schema.PackageByID(tx, catalog.PackageID(key[8:]))
-			if err == nil && row.CommittedIndex < index {
+			if row := referencedPackage(tx, catalog.PackageID(key[8:])); row.CommittedIndex < index {
 				pending = append(pending, row.Package)
 			}
-			return err
+			return nil
 		}
 		if err := tx.Bucket(schema.BucketClaims).ForEach(add); err != nil {
 			return err

@@ -81,11 +81,15 @@ func (tx scopedTx) hides(id catalog.PackageID) bool {
 		return false
 	}
 	c := tx.Bucket(schema.BucketProducts).Cursor()
-	return !slices.ContainsFunc(tx.scope.Products, func(product string) bool {
+	isListed := slices.ContainsFunc(tx.scope.Products, func(product string) bool {
 		want := schema.ProductKey(product, id)
 		k, _ := c.Seek(want)
 		return bytes.Equal(k, want)
 	})
+	if !isListed {
+		tx.checkOutOfScope(id)
+	}
+	return !isListed
 }
 
 // closes reports whether the scope has no sources, and a candidate row may lead to one.
@@ -94,7 +98,10 @@ func (tx scopedTx) closes(k []byte) bool {
 		return false
 	}
 	row := tx.Bucket(schema.BucketFiles).Get(k[len(k)-schema.PackageLen-4:])
-	if row == nil || schema.OfSource(k) {
+	if row == nil {
+		panicMissing("a file of package %q", string(candidatePackage(k)))
+	}
+	if schema.OfSource(k) {
 		return true
 	}
 	kind, _ := schema.PeekPlatform(row)
@@ -122,12 +129,12 @@ func (tx scopedTx) skips(k []byte) bool {
 	return tx.scope.Limited() && (tx.hides(catalog.PackageID(candidatePackage(k))) || tx.closes(k))
 }
 
-// packageByID is schema.PackageByID. A hidden package has the same error as one that does not exist.
+// packageByID is optionalPackage. A hidden package has the same error as one that does not exist.
 func (tx scopedTx) packageByID(id catalog.PackageID) (*schema.PackageRow, error) {
 	if tx.hides(id) {
 		return nil, schema.NoPackage(id)
 	}
-	return schema.PackageByID(tx.Tx, id)
+	return optionalPackage(tx.Tx, id)
 }
 
 // candidates returns a cursor for the candidate rows with a prefix.

@@ -29,10 +29,7 @@ func (views Views) FailureBefore(p catalog.Package) (failed catalog.PackageID, e
 		c := table.Open(tx, schema.BucketProducts)
 		k, _ := seekBelow(c, prefix, p.ID)
 		for n := 0; n < maxEarlier && k != nil && bytes.HasPrefix(k, prefix); n++ {
-			r, err := schema.PackageByID(tx, catalog.PackageID(k[len(prefix):]))
-			if err != nil {
-				return err
-			}
+			r := referencedPackage(tx, catalog.PackageID(k[len(prefix):]))
 			k, _ = c.Prev()
 			if r.VerdictIndex == 0 || r.Labels[catalog.LabelBranch] != p.Labels[catalog.LabelBranch] {
 				continue

@@ -36,9 +36,11 @@ type Network struct {
 
 // A wire is what is wrong with all of a host's packets.
 type wire struct {
-	noUDP bool
-	loss  float64
-	delay *delay
+	noUDP       bool
+	noPeerPort  bool
+	noPeerCalls bool
+	loss        float64
+	delay       *delay
 }
 
 // newNetwork makes a namespace with two bridges and one per host, and a link from
@@ -236,6 +238,16 @@ func (w *Network) DropUDP(hosts ...*Host) error {
 	return w.change(hosts, func(l *wire) { l.noUDP = true })
 }
 
+// BlockPeerPort drops the packets that other hosts send to the peer port of hosts. Their own connections and their gossip still work.
+func (w *Network) BlockPeerPort(hosts ...*Host) error {
+	return w.change(hosts, func(l *wire) { l.noPeerPort = true })
+}
+
+// BlockPeerCalls drops the packets that hosts receive from the peer ports of others, so that their own connections to these ports hang.
+func (w *Network) BlockPeerCalls(hosts ...*Host) error {
+	return w.change(hosts, func(l *wire) { l.noPeerCalls = true })
+}
+
 // Lose makes hosts lose this share, 0 to 1, of the packets that they are sent.
 func (w *Network) Lose(share float64, hosts ...*Host) error {
 	return w.change(hosts, func(l *wire) { l.loss = share })
@@ -263,6 +275,12 @@ func (w *Network) filter(to *Host) error {
 	}
 	if w.wires[to].noUDP {
 		rules.WriteString("    iifname eth0 meta l4proto udp drop\n")
+	}
+	if w.wires[to].noPeerPort {
+		rules.WriteString("    iifname eth0 tcp dport 8481 drop\n")
+	}
+	if w.wires[to].noPeerCalls {
+		rules.WriteString("    iifname eth0 tcp sport 8481 drop\n")
 	}
 	if share := w.wires[to].loss; share > 0 {
 		fmt.Fprintf(&rules, "    iifname eth0 numgen random mod 10000 < %d drop\n", min(int(share*10000), 9999))

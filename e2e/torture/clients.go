@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,6 +58,9 @@ type client struct {
 	random *rand.Rand
 	web    *http.Client
 	fresh  *http.Client // a connection per request
+
+	only     []string  // if set, the only URLs that it pushes to
+	lastGood time.Time // when it last got a good verdict
 }
 
 func (w *workload) client(no int, seed uint64) *client {
@@ -137,6 +141,9 @@ func (c *client) anyURL() string {
 // someURLs picks two or more members, in random order.
 func (c *client) someURLs() []string {
 	us := c.site.urls()
+	if c.only != nil {
+		us = slices.Clone(c.only)
+	}
 	c.random.Shuffle(len(us), func(i, j int) { us[i], us[j] = us[j], us[i] })
 	return us[:min(len(us), 2+c.random.IntN(2))]
 }

@@ -190,6 +190,7 @@ func (c *client) judged(ctx context.Context, p *pkg, v catalog.Verdict, call int
 		return
 	}
 	if v == catalog.Good {
+		c.lastGood = time.Now()
 		c.readEverywhere(ctx, p, "after the verdict")
 	}
 }

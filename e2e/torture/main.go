@@ -50,6 +50,7 @@ type config struct {
 	bin      string        // symkeep with the tag "faults"; built when empty
 	race     bool          // bin must have the race detector
 	bucket   bool
+	halfDead bool
 	dir      string
 	mail     string // scripts/mailserver.sh
 	from     int    // first phase to run
@@ -66,6 +67,7 @@ func main() {
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep, built with -tags faults; built when empty")
 	flag.BoolVar(&cfg.race, "race", false, "build the nodes with the race detector; with -bin, require it")
 	flag.BoolVar(&cfg.bucket, "bucket", true, "give the cluster a faulty bucket, and cold files")
+	flag.BoolVar(&cfg.halfDead, "half-dead", true, "end with three faults of a node that keeps gossiping, which add about three minutes")
 	flag.StringVar(&cfg.dir, "dir", "", "for data and logs, on a file system that syncs (default tmp/torture-SEED)")
 	flag.StringVar(&cfg.mail, "mailserver", "scripts/mailserver.sh", "the script that runs a mail server")
 	flag.IntVar(&cfg.from, "from", 1, "first phase of the schedule to run")

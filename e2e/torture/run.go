@@ -144,6 +144,14 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 		plan.next()
 	}
 	user := w.client(98, cfg.seed)
+	heal := func() bool {
+		// A cluster that is pushed to without a pause is hardly ever whole on slow machines.
+		hold := time.AfterFunc(holdAfter, func() { w.held.Store(true) })
+		defer w.held.Store(false)
+		defer hold.Stop()
+		return c.heal(ctx, healLimit)
+	}
+	healthy := true
 	for round := 0; ctx.Err() == nil && (round == 0 || time.Since(begun) < cfg.duration-reserve); round++ {
 		if round%aimEvery > 0 {
 			p := plan.next()
@@ -154,13 +162,13 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 		} else if err := c.runAimed(ctx, user); err != nil {
 			return err
 		}
-		// A cluster that is pushed to without a pause is hardly ever whole on slow machines.
-		hold := time.AfterFunc(holdAfter, func() { w.held.Store(true) })
-		healthy := c.heal(ctx, healLimit)
-		hold.Stop()
-		w.held.Store(false)
-		if !healthy {
+		if healthy = heal(); !healthy {
 			break // whatever follows says nothing new
+		}
+	}
+	if healthy && cfg.halfDead {
+		if err := c.runHalfDead(ctx, user, heal); err != nil {
+			return err
 		}
 	}
 	stopClients()
@@ -171,7 +179,7 @@ func torture(ctx context.Context, cfg config, c *crew, w *workload, box *mailbox
 	if cfg.bucket {
 		c.settleBucket(ctx, user)
 	}
-	healthy := c.heal(ctx, healLimit)
+	healthy = c.heal(ctx, healLimit)
 	c.tally.say("clients are done: %s", c.tally.group("pushes"))
 	a, err := newAudit(ctx, w, c.places(), cfg.seed, replicas)
 	if err != nil {

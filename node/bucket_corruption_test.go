@@ -195,7 +195,7 @@ func TestBucketCorruptCatalog(t *testing.T) {
 		db.Close()
 
 		m.boot().c.StartBucketBackup(t.Context())
-		m.awaitAlarm(string(catalog.AlarmDiverged), "is corrupt", "backup restore")
+		m.awaitAlarm(string(catalog.AlarmDiverged), "is corrupt", "fsck --repair --data-dir")
 		wantError(t, "proof", second(m.c.StartBucketProof(t.Context())), catalog.ErrConflict)
 		if _, r := m.restores(1, false); r.Object != good {
 			t.Errorf("the newest backup is %s, want %s", r.Object, good)

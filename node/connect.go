@@ -119,7 +119,7 @@ func (n *Node) connectLeader() {
 	n.leaderServer = leader.NewServer(n.leader)
 	n.memberChanges = membership.New(membership.Config{
 		Self: catalog.Member{ID: n.id.Node, Name: n.name, PeerAddr: n.peerAdvertised, HTTPAddr: n.httpAdvertised, Zone: n.cfg.Zone, Version: n.cfg.Version},
-		Join: n.cfg.Join, Catalog: n.fsm, Members: n.members, Leader: n.leader, Gossip: n.gossip, Peers: n.peers, Keys: n.keys, Logger: n.log,
+		Join: n.cfg.Join, DataDir: n.cfg.DataDir, Catalog: n.fsm, Members: n.members, Leader: n.leader, Gossip: n.gossip, Peers: n.peers, Keys: n.keys, Logger: n.log,
 		LeaseTime: lookup.VisibleTime, ClusterID: n.ClusterID, EnterCluster: n.enter, Unconfirmed: n.undecidedError, Fail: n.fail, Finish: n.finish,
 	})
 }

@@ -24,7 +24,7 @@ func (n *Node) runCounterCheck(ctx context.Context) error {
 	}
 	switch err := n.fsm.CheckCounters(ctx); {
 	case errors.Is(err, raftfsm.ErrMiscounted):
-		n.alarms.Set(catalog.AlarmDiverged, bucketbackup.CorruptionAlarm(err))
+		n.alarms.Set(catalog.AlarmDiverged, bucketbackup.CorruptionAlarm(n.cfg.DataDir, err))
 	case err == nil:
 		n.clearCounterAlarm(ctx)
 	case ctx.Err() == nil:

@@ -44,6 +44,9 @@ func (n *Node) resumeFounding() error {
 	if err != nil || !founding {
 		return err
 	}
+	if err := raftstore.Create(n.raftDir(), n.log); err != nil {
+		return err
+	}
 	if err := raftstore.Bootstrap(n.raftDir(), raftstore.Voter(n.id.Node, n.peerAdvertised), n.log); err != nil {
 		return err
 	}

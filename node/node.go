@@ -158,7 +158,7 @@ func New(cfg Config) (n *Node, err error) {
 	n.childMemory = membudget.New(cfg.ValidatorMemory)
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, n.Close())
+			err = errors.Join(adviseRepair(cfg.DataDir, err), n.Close())
 		}
 	}()
 	if n.id, err = datadir.Open(cfg.DataDir); err != nil {
@@ -370,6 +370,11 @@ func (n *Node) enter(cluster catalog.ClusterID) error {
 	if n.cons != nil || n.closed {
 		return nil
 	}
+	if n.id.Cluster == "" {
+		if err := raftstore.Create(n.raftDir(), n.log); err != nil {
+			return err
+		}
+	}
 	if err := n.id.SetCluster(cluster); err != nil {
 		return err
 	}
@@ -406,6 +411,9 @@ func (n *Node) begin(ctx context.Context) error {
 	if id := n.ClusterID(); id != "" {
 		if err := n.resumeFounding(); err != nil {
 			return err
+		}
+		if err := raftstore.CheckExists(n.raftDir()); err != nil {
+			return fmt.Errorf("check that the disk is mounted; a member of a larger cluster can move its data directory aside and join as a new node: %w", err)
 		}
 		if n.cfg.NewCluster == Yes {
 			n.log.Info("ignoring --new-cluster because the data directory already belongs to a cluster", "node", n.name)
@@ -526,7 +534,7 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 func (n *Node) run(ctx context.Context) (err error) {
-	defer func() { err = n.joinCause(err, n.Close()) }()
+	defer func() { err = adviseRepair(n.cfg.DataDir, n.joinCause(err, n.Close())) }()
 	if err := n.begin(ctx); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/datadir"
 	"symkeep/node/internal/fanout"
 	"symkeep/node/members"
 	"symkeep/raftfsm"
@@ -302,6 +303,7 @@ func (n *Node) mustUseDamaged(damage error) bool {
 	if !n.tooFewToCompare() {
 		return false
 	}
-	n.alarms.Set(catalog.AlarmDiverged, fmt.Sprintf("%v; too few members are left to continue without this node: save a copy of its data directory, and restore from a backup", damage))
+	n.alarms.Set(catalog.AlarmDiverged, fmt.Sprintf("%v; too few members are left to continue without this node: stop it, run `%s`, and then clear this alarm",
+		damage, datadir.Command(n.cfg.DataDir, "fsck --repair")))
 	return true
 }

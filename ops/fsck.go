@@ -18,7 +18,8 @@ func fsckCommand(env Env) *cobra.Command {
 		Short: "check the data directory of a stopped node",
 		Long: "Check a stopped node for corruption by reading its IDs, catalog, Raft log and every stored blob.\n" +
 			"This includes the checks of `symkeep backup save`. With --repair, corrupt blobs are moved to\n" +
-			"quarantine/, the local index is rebuilt, and wrong counters in the catalog are corrected.\n\n" +
+			"quarantine/, the local index is rebuilt, and wrong counters in the catalog are corrected. On a\n" +
+			"single server, a missing or corrupt catalog or snapshot is rebuilt too. Corrupt files are kept.\n\n" +
 			"The exit status is 0 if no problems remain, 1 if some do, and 4 if the node is still running.",
 		Example: "  symkeep fsck --data-dir /var/lib/symkeep\n" +
 			"  symkeep fsck --data-dir /var/lib/symkeep --repair --json",
@@ -44,7 +45,7 @@ func fsckCommand(env Env) *cobra.Command {
 	}
 	DataDirFlag(c.Flags(), &dir)
 	JSONFlag(c.Flags(), &json)
-	c.Flags().BoolVar(&repair, "repair", false, "quarantine corrupt blobs, rebuild the local index and correct the catalog's counters")
+	c.Flags().BoolVar(&repair, "repair", false, "quarantine corrupt blobs, and rebuild what the intact files allow")
 	return c
 }
 
@@ -58,6 +59,9 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 		if p.Repaired {
 			then = "repaired"
 		}
+		if p.Outcome != "" {
+			then += ": " + p.Outcome
+		}
 		if _, err := fmt.Fprintf(w, "%s: %s\n  %s\n", what, render.Clean(p.Found), render.Clean(then)); err != nil {
 			return err
 		}
@@ -65,9 +69,15 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 	if r.More > 0 {
 		fmt.Fprintf(w, "and %s more\n", render.Count(int64(r.More), "problem"))
 	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(w, "WARNING: %s\n", render.Clean(warning))
+	}
 	state := "clean"
-	if !r.OK {
+	switch {
+	case !r.OK:
 		state = "PROBLEMS, see above"
+	case len(r.Warnings) > 0:
+		state = "repaired, but read the warning above before you start the node"
 	}
 	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log up to %d; %s (%s) read, %s damaged, %s missing, %s unknown to the catalog\n%s\n",
 		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), render.Count(r.Blobs, "blob"), render.Size(r.Bytes),

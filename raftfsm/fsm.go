@@ -52,7 +52,7 @@ type FSM struct {
 
 var _ raft.BatchingFSM = (*FSM)(nil)
 
-const adviceOnDamage = "check the disk, then move the data directory away and join as a new node, or restore a backup if too few other nodes are left"
+const adviceOnDamage = "check the disk, and restore a backup only if fsck advises it"
 
 // Open opens or creates the catalog at path. It waits at most a second for
 // another process to let go of the file, and refuses a schema it does not know.

@@ -196,6 +196,10 @@ type RecoverPlan struct {
 	Voters    []RecoverServer   `json:"voters"`  // as the log has them now
 	GoesOn    uint64            `json:"goes_on,omitempty"`
 	Done      bool              `json:"done"`
+
+	Damage []string `json:"damage,omitempty"` // missing and corrupt files
+	Lost   string   `json:"lost,omitempty"`   // what a single server loses; empty if the node has other members
+	Kept   []string `json:"kept,omitempty"`   // paths to which the corrupt files were moved
 }
 
 // A RecoverServer is one server of the configuration that is replaced.
@@ -222,8 +226,9 @@ type FsckReport struct {
 	Missing   int               `json:"missing"` // the catalog lists them here
 	Orphans   int               `json:"orphans"` // the catalog knows nothing of them
 	Unindexed int               `json:"unindexed"`
-	Problems  []FsckProblem     `json:"problems"`       // the first 1000
-	More      int               `json:"more,omitempty"` // problems beyond those
+	Problems  []FsckProblem     `json:"problems"`           // the first 1000
+	More      int               `json:"more,omitempty"`     // problems beyond those
+	Warnings  []string          `json:"warnings,omitempty"` // to read before the node is started
 }
 
 // An FsckProblem is one thing that is not as it should be.
@@ -233,4 +238,5 @@ type FsckProblem struct {
 	Found    string         `json:"found"`
 	Do       string         `json:"do"`
 	Repaired bool           `json:"repaired,omitempty"`
+	Outcome  string         `json:"outcome,omitempty"` // what the repair did
 }

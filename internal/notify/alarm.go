@@ -93,6 +93,11 @@ var advice = map[catalog.AlarmCode][]string{
 		"If the node will not come back, this command prints a plan for removing it:",
 		"  symkeep cluster remove NODE --server URL",
 	},
+	catalog.AlarmNodeUnreachable: {
+		"The other nodes avoid this one, but another failure may stop the cluster. The alarm",
+		"clears when its peer port works again. To see which connections fail, run:",
+		"  symkeep cluster check --server URL",
+	},
 	catalog.AlarmStuck: {
 		"The node exited because it could not transfer leadership. Restart it, unless its",
 		"service manager has already done so. If the alarm returns, report a bug and include",

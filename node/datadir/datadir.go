@@ -1,5 +1,6 @@
 // Package datadir reads and writes the small files of a data directory that say which node it belongs to, which cluster that
-// node is in, and whether a node may start on it: node-id, cluster-id, founding, restoring and diverged.
+// node is in, and whether a node may start on it: node-id, cluster-id, founding, restoring and diverged. It also knows the user who owns
+// the directory, for advice that operators can paste, and for repairs that run as root.
 //
 // Other packages own the remaining files: raftfsm the catalog, node/raftstore the Raft log, internal/store/blobstore the blobs,
 // and internal/auth/nodeauth the cluster key. An open catalog is locked, so only one process at a time can use a data directory.

@@ -98,6 +98,15 @@ func (d *Directory) Works(id catalog.NodeID) bool { return d.health.Works(id) }
 // Health returns the view on which Works is based. The node must run it.
 func (d *Directory) Health() *livepeers.View { return d.health }
 
+// Emptied reports whether a node with an empty data directory is running in the place of a member.
+func (d *Directory) Emptied(m catalog.Member) bool {
+	return slices.ContainsFunc(d.gossip.Peers(), func(p gossip.Peer) bool {
+		isEmpty := p.Joiner() && p.NodeID != m.ID && (p.State == gossip.Alive || p.State == gossip.Suspect)
+		hasAddress := p.PeerAddr == m.PeerAddr || p.GossipAddr == m.GossipAddr
+		return isEmpty && (hasAddress || p.Name == m.Name && !d.Alive(m.ID))
+	})
+}
+
 // PlannedAbsence returns how much longer a member is in maintenance, and 0 if it is not.
 func (d *Directory) PlannedAbsence(m catalog.Member) time.Duration {
 	return max(0, time.Duration(m.Maintenance-d.fsm.ClusterTime())*time.Millisecond)

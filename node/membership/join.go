@@ -148,6 +148,9 @@ func (s *Service) AdmitMember(ctx context.Context, req peerapi.JoinRequest) (out
 		out, err = s.peers.Join(ctx, addr, req)
 		return err
 	})
+	if req.Fresh && errors.Is(err, leader.ErrNoLeader) {
+		err = s.explainNoLeader(err)
+	}
 	return out, err
 }
 

@@ -31,6 +31,7 @@ import (
 type Config struct {
 	Self    catalog.Member // as configured; Zone is empty if the member stays in its present zone, and NoZone if it leaves it
 	Join    []string       // gossip addresses of members
+	DataDir string
 	Catalog *raftfsm.FSM
 	Members *members.Directory
 	Leader  *leader.Link

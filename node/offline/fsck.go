@@ -13,21 +13,16 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 
-	"github.com/hashicorp/raft"
-	bolt "go.etcd.io/bbolt"
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 	"symkeep/node/datadir"
-	"symkeep/node/raftstore"
 	"symkeep/raftfsm"
-	"symkeep/raftfsm/schema"
 )
 
 // maxProblems limits the number of problems that a report lists.
@@ -36,20 +31,23 @@ const maxProblems = 1000
 // A FsckConfig says which directory to check.
 type FsckConfig struct {
 	DataDir string
-	Repair  bool // move damaged blobs to quarantine, rebuild the local index, and correct the catalog's counters
+	Repair  bool // move damaged blobs to quarantine, and rebuild the files that the others allow
 	Logger  *slog.Logger
 }
 
 // Fsck reads everything in a data directory and compares its parts with each other. Without Repair it changes
-// nothing. The report lists the problems. An error means that the check itself failed. No node may run
+// nothing, except that it gives root's files back to the node's user. The report lists the problems. An error means that the check itself failed. No node may run
 // on the directory.
 func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	c := &fsck{cfg: cfg, report: api.FsckReport{DataDir: cfg.DataDir, Problems: []api.FsckProblem{}}}
-	if err := c.run(ctx); err != nil {
-		return c.report, inUse(cfg.DataDir, err)
+	repair := command(cfg.DataDir, "fsck --repair")
+	c.doIndex = "run " + repair + ", which rebuilds the index from the blobs; nothing is lost"
+	c.doQuarantine = "run fsck --repair to quarantine the file, so that it can be replaced: " + repair
+	if err := errors.Join(c.run(ctx), datadir.RestoreOwner(cfg.DataDir)); err != nil {
+		return c.report, err
 	}
 	c.report.OK = c.report.More == 0 && !slices.ContainsFunc(c.report.Problems, func(p api.FsckProblem) bool { return !p.Repaired })
 	return c.report, nil
@@ -58,9 +56,11 @@ func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) {
 type fsck struct {
 	cfg    FsckConfig
 	report api.FsckReport
-	fsm    *raftfsm.FSM // nil if it cannot be read
 
-	miscounted bool // the counters are the only problem of the catalog
+	doIndex, doQuarantine string // advice, which is the same for many blobs
+
+	alone         bool // the catalog lists no other member
+	rebuildFailed bool // the snapshot and the log give a corrupt catalog
 
 	mu      sync.Mutex                        // guards report and the fields below
 	files   map[catalog.Digest]catalog.Packed // valid files in the blobs directory
@@ -84,64 +84,35 @@ func (c *fsck) add(p api.FsckProblem) {
 	c.report.Problems = append(c.report.Problems, p)
 }
 
-// Advice that applies to several problems.
-const (
-	doRejoin = "move the data directory aside and start the node with --join to copy all data from the " +
-		"other members; if this is the cluster's last node, restore a backup"
-	doRepair   = "run fsck --repair, or start the node to repair this automatically"
-	doFetch    = "start the node, and it will fetch a replica from another member"
-	doIdentity = "restore the file, or move the data directory aside and join as a new node"
-)
-
-func (c *fsck) run(ctx context.Context) error {
-	if err := c.checkAll(ctx); err != nil || !c.cfg.Repair {
-		return err
+func (c *fsck) run(ctx context.Context) (err error) {
+	if err := c.identity(); err != nil {
+		return inUse(c.cfg.DataDir, err)
 	}
-	if err := c.repairBlobs(); err != nil {
-		return err
-	}
-	return c.repairCounters(ctx)
-}
-
-func (c *fsck) checkAll(ctx context.Context) (err error) {
-	node, err := c.identity()
+	in, err := c.checkStores(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if c.fsm != nil {
-			err = errors.Join(err, c.fsm.Close())
+	defer func() { err = errors.Join(err, in.close()) }()
+	if err := c.blobs(ctx); err != nil {
+		return inUse(c.cfg.DataDir, err)
+	}
+	c.compareIndex()
+	if in.fsm != nil && in.catalogErr == nil {
+		if err := c.compareCatalog(ctx, in.fsm); err != nil {
+			return err
 		}
-	}()
-	if err := c.runCheck("catalog", func() error { return c.catalog(ctx) }); err != nil {
-		return err
 	}
-	if err := c.runCheck("log", func() error { return c.log(ctx) }); err != nil {
-		return err
+	if !c.cfg.Repair {
+		return nil
 	}
-	if err := c.runCheck("index", func() error { return c.blobs(ctx) }); err != nil {
-		return err
-	}
-	return c.runCheck("catalog", func() error { return c.compare(ctx, node) })
-}
-
-// runCheck runs one check. A damaged file may make its reader panic, or end before a page to which it refers. Then runCheck
-// adds a problem to the report.
-func (c *fsck) runCheck(check string, f func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			c.add(api.FsckProblem{Check: check, Found: fmt.Sprintf("the file cannot be read completely: %v", r), Do: doRejoin})
-		}
-	}()
-	return f()
+	return c.repairBlobs()
 }
 
 // identity checks the files of node/datadir.
-func (c *fsck) identity() (catalog.NodeID, error) {
+func (c *fsck) identity() error {
 	node, err := datadir.ReadNode(c.cfg.DataDir)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return "", err
+	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, fs.ErrPermission) {
+		return err
 	} else if err != nil {
 		c.add(api.FsckProblem{Check: "identity", Found: err.Error(), Do: doIdentity})
 	}
@@ -152,87 +123,6 @@ func (c *fsck) identity() (catalog.NodeID, error) {
 	c.report.Node, c.report.ClusterID = node, cluster
 	if err := datadir.CheckDiverged(c.cfg.DataDir); err != nil {
 		c.add(api.FsckProblem{Check: "identity", Found: err.Error(), Do: doRejoin})
-	}
-	return c.report.Node, nil
-}
-
-// log reads the newest snapshot and every entry of the raft log. Like a node at its start, it compares their indexes with
-// the catalog.
-func (c *fsck) log(ctx context.Context) error {
-	if c.report.ClusterID == "" {
-		return nil
-	}
-	bad := func(format string, args ...any) {
-		c.add(api.FsckProblem{Check: "log", Found: fmt.Sprintf(format, args...), Do: doRejoin})
-	}
-	store, err := raftstore.OpenReadOnly(c.path("raft"), c.cfg.Logger)
-	if errors.Is(err, bolt.ErrTimeout) {
-		return err
-	}
-	if err != nil {
-		bad("%v", err)
-		return nil
-	}
-	defer store.Close()
-	if err := store.CheckPages(); err != nil {
-		bad("%v", err)
-		return nil
-	}
-	if err := c.snapshot(store.Snapshots, bad); err != nil {
-		return err
-	}
-	return c.entries(ctx, store, bad)
-}
-
-func (c *fsck) snapshot(snaps raft.SnapshotStore, bad func(string, ...any)) error {
-	list, err := snaps.List()
-	if err != nil || len(list) == 0 {
-		return err
-	}
-	c.report.Snapshot = list[0].Index
-	_, r, err := snaps.Open(list[0].ID)
-	if err != nil {
-		bad("snapshot %s: %v", list[0].ID, err)
-		return nil
-	}
-	defer r.Close()
-	if _, err := raftfsm.VerifySnapshot(r); err != nil {
-		bad("snapshot %s: %v", list[0].ID, err)
-	}
-	return nil
-}
-
-func (c *fsck) entries(ctx context.Context, store *raftstore.Store, bad func(string, ...any)) error {
-	first, err := store.FirstIndex()
-	if err != nil {
-		return err
-	}
-	if c.report.LastIndex, err = store.LastIndex(); err != nil {
-		return err
-	}
-	for i := first; i <= c.report.LastIndex && i > 0; i++ {
-		var l raft.Log
-		err := store.ReadEntry(i, &l)
-		if errors.Is(err, raft.ErrLogNotFound) && i < c.report.Snapshot {
-			i = c.report.Snapshot // a snapshot that a leader sent replaces these entries
-			continue
-		}
-		if err == nil && l.Type == raft.LogCommand {
-			_, err = raftfsm.Decode(l.Data)
-		}
-		if err != nil {
-			bad("log index %d: %v", i, err)
-			break
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	if c.fsm == nil {
-		return nil
-	}
-	if _, err := store.CanReplay(c.fsm.Info()); err != nil {
-		bad("%v", err)
 	}
 	return nil
 }
@@ -245,11 +135,11 @@ func (c *fsck) blobs(ctx context.Context) error {
 		return nil
 	})
 	switch {
-	case errors.Is(err, bolt.ErrTimeout):
+	case preventsCheck(err):
 		return err
 	case err != nil:
 		c.rebuild = true
-		c.add(api.FsckProblem{Check: "index", Found: fmt.Sprintf("local.db: %v", err), Do: doRepair})
+		c.add(api.FsckProblem{Check: "index", Found: fmt.Sprintf("local.db: %v", err), Do: c.doIndex})
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(max(2, runtime.NumCPU()))
@@ -286,40 +176,41 @@ func (c *fsck) file(ctx context.Context, d catalog.Digest, path string) error {
 	}
 	c.mu.Unlock()
 	if err != nil {
-		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: "run fsck --repair to quarantine the file, so that the node fetches a new replica"})
+		c.add(api.FsckProblem{Check: "blob", Blob: d, Found: err.Error(), Do: c.doQuarantine})
 	}
 	return nil
 }
 
-// compare compares the packed files with the index and with the catalog.
-func (c *fsck) compare(ctx context.Context, node catalog.NodeID) error {
+// compareIndex compares the packed files with the index.
+func (c *fsck) compareIndex() {
+	if c.rebuild {
+		return
+	}
 	for _, d := range sortedDigests(c.files) {
-		if c.index[d] != c.files[d] && !c.rebuild {
+		if c.index[d] != c.files[d] {
 			c.report.Unindexed++
-			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index entry for this file is missing or incorrect", Do: doRepair})
+			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index entry for this file is missing or incorrect", Do: c.doIndex})
 		}
 	}
 	for _, d := range sortedDigests(c.index) {
 		if _, there := c.files[d]; !there && c.damaged[d] == "" {
 			c.report.Unindexed++
-			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index lists a file that does not exist", Do: doRepair})
+			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index lists a file that does not exist", Do: c.doIndex})
 		}
 	}
-	if c.fsm == nil {
-		return nil
-	}
+}
+
+// compareCatalog compares the packed files with an intact catalog.
+func (c *fsck) compareCatalog(ctx context.Context, fsm *raftfsm.FSM) error {
 	known := map[catalog.Digest]bool{}
 	for after, more := (catalog.Digest{}), true; more; {
-		page, err := c.fsm.Blobs(after, 1000)
-		if errors.Is(err, schema.ErrDamaged) {
-			return nil // the check of the catalog has reported it
-		}
+		page, err := fsm.Blobs(after, 1000)
 		if err != nil {
 			return err
 		}
 		for _, b := range page {
 			after, known[b.Digest] = b.Digest, true
-			if slices.Contains(b.Holders, node) {
+			if slices.Contains(b.Holders, c.report.Node) {
 				c.checkCopy(b)
 			}
 		}
@@ -341,21 +232,35 @@ func (c *fsck) checkCopy(b catalog.Blob) {
 	packed, there := c.files[b.Digest]
 	switch {
 	case there && packed != b.Packed:
-		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Do: doFetch,
+		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Do: c.doFetch(),
 			Found: fmt.Sprintf("the compressed file has hash %s, but the catalog expects %s", packed.SHA256, b.Packed.SHA256)})
 	case !there && c.damaged[b.Digest] == "":
 		c.report.Missing++
-		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a replica on this node, but the file is missing", Do: doFetch})
+		c.add(api.FsckProblem{Check: "blob", Blob: b.Digest, Found: "the catalog lists a replica on this node, but the file is missing", Do: c.doFetch()})
 	}
 }
 
+// doFetch says how to replace a blob.
+func (c *fsck) doFetch() string {
+	if c.alone {
+		return "start the node, which fetches the blob if the cluster has a bucket; otherwise, `symkeep package list --lost` lists the packages to push again or to repair from a backup"
+	}
+	return "start the node, and it will fetch a replica from another member"
+}
+
 // repairBlobs moves damaged files to quarantine, and builds the index from the other files.
-func (c *fsck) repairBlobs() error {
+func (c *fsck) repairBlobs() (err error) {
 	if len(c.damaged) == 0 && c.report.Unindexed == 0 && !c.rebuild {
 		return nil
 	}
 	if err := blobstore.ForgetIndex(c.cfg.DataDir); err != nil {
 		return err
+	}
+	var kept string
+	if c.rebuild { // the store would only replace a file that it cannot open
+		if kept, err = setAside(c.path("local.db"), c.cfg.DataDir); err != nil {
+			return err
+		}
 	}
 	s, err := blobstore.Open(blobstore.Config{Dir: c.cfg.DataDir, Logger: c.cfg.Logger})
 	if err != nil {
@@ -366,8 +271,13 @@ func (c *fsck) repairBlobs() error {
 			return errors.Join(err, s.Close())
 		}
 	}
-	for i, p := range c.report.Problems {
-		c.report.Problems[i].Repaired = p.Check == "index" || p.Check == "blob" && c.damaged[p.Blob] != ""
+	for i := range c.report.Problems {
+		switch p := &c.report.Problems[i]; {
+		case p.Check == "index":
+			p.Repaired, p.Outcome = true, outcome("rebuilt the index from the blobs", kept)
+		case p.Check == "blob" && c.damaged[p.Blob] != "":
+			p.Repaired, p.Outcome = true, "moved the file to quarantine; "+c.doFetch()
+		}
 	}
 	return s.Close()
 }

@@ -42,7 +42,7 @@ func openLog(path string) (store *raftboltdb.BoltStore, err error) {
 
 // adviseOnDamage adds to an error about a damaged catalog or log what the operator should do.
 func adviseOnDamage(err error) error {
-	return fmt.Errorf("check the disk, then move the data directory aside and join as a new node, or restore a backup if too few other nodes remain: %w", err)
+	return fmt.Errorf("check the disk; a member of a larger cluster can move its data directory aside and join as a new node: %w", err)
 }
 
 // checksumVersion is the first byte of the stored checksum of an entry.

@@ -33,7 +33,7 @@ func (s *Store) RenewSnapshot(fsm *raftfsm.FSM) error {
 			meta.Configuration, meta.ConfigurationIndex = old.Configuration, old.ConfigurationIndex
 		}
 	}
-	if err := s.writeSnapshot(fsm, meta); err != nil {
+	if err := s.WriteSnapshot(fsm, meta); err != nil {
 		return err
 	}
 	first, err := s.FirstIndex()
@@ -43,7 +43,8 @@ func (s *Store) RenewSnapshot(fsm *raftfsm.FSM) error {
 	return s.DeleteRange(first, meta.Index)
 }
 
-func (s *Store) writeSnapshot(fsm *raftfsm.FSM, meta raft.SnapshotMeta) error {
+// WriteSnapshot takes a snapshot of a catalog with the index, term and configuration in meta. Raft must not be running.
+func (s *Store) WriteSnapshot(fsm *raftfsm.FSM, meta raft.SnapshotMeta) error {
 	_, transport := raft.NewInmemTransport("") // Create only uses it to encode addresses in the old format
 	snap, err := fsm.Snapshot()
 	if err != nil {

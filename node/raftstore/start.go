@@ -21,6 +21,9 @@ func (s *Store) CanReplay(state raftfsm.Info) (bool, error) {
 		return false, err
 	}
 	var snapshot uint64
+	if err := s.checkStart(list); err != nil {
+		return false, err
+	}
 	if len(list) > 0 {
 		if snapshot = list[0].Index; snapshot > state.AppliedIndex && isSnapshotOf(s.dir, list[0].ID, state) {
 			snapshot = state.AppliedIndex // the index of the snapshot includes Raft's own entries, which the catalog does not apply
@@ -33,14 +36,26 @@ func (s *Store) CanReplay(state raftfsm.Info) (bool, error) {
 	return canReplay(state.AppliedIndex, snapshot, last)
 }
 
+// checkStart returns an error if the log begins after the end of the newest snapshot. Raft would panic.
+func (s *Store) checkStart(snapshots []*raft.SnapshotMeta) error {
+	var snapshot uint64
+	if len(snapshots) > 0 {
+		snapshot = snapshots[0].Index
+	}
+	first, err := s.FirstIndex()
+	if err == nil && first > snapshot+1 {
+		err = adviseOnDamage(fmt.Errorf("%w: it begins at index %d, but the snapshot of the earlier entries is missing", ErrDamaged, first))
+	}
+	return err
+}
+
 // canReplay is CanReplay for the last indexes of the catalog, the newest snapshot and the log. An index is 0 if there is no
 // snapshot or no log. The error wraps catalog.ErrConflict if the catalog is ahead of both. Then the log was lost, and the
 // node must not start.
 func canReplay(applied, snapshot, last uint64) (bool, error) {
 	if applied > max(snapshot, last) {
-		return false, fmt.Errorf("the catalog is at log index %d, but the Raft log ends at %d and its latest snapshot at %d: "+
-			"the raft directory was lost or replaced; move the data directory aside and join as a new node: %w",
-			applied, last, snapshot, catalog.ErrConflict)
+		return false, adviseOnDamage(fmt.Errorf("%w: the catalog is at log index %d, but the log ends at %d and its latest snapshot at %d: "+
+			"the raft directory was lost or replaced: %w", ErrDamaged, applied, last, snapshot, catalog.ErrConflict))
 	}
 	return applied >= snapshot, nil
 }

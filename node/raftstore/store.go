@@ -9,6 +9,7 @@ package raftstore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/node/liblog"
 	"symkeep/raftfsm"
@@ -52,6 +54,27 @@ func Open(dir string, log *slog.Logger) (*Store, error) {
 		return nil, errors.Join(err, entries.Close())
 	}
 	return s, nil
+}
+
+// Create creates an empty log in dir unless there is one, and makes it survive a crash. A node calls it before it records that it
+// belongs to a cluster, so that CheckExists can tell a new log from a lost one.
+func Create(dir string, log *slog.Logger) error {
+	s, err := Open(dir, log)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.Close(), durable.Sync(dir), durable.Sync(filepath.Dir(dir)))
+}
+
+// CheckExists returns an error that wraps ErrDamaged if dir has no log. A member must not continue with a new one, because it would forget
+// its vote and the entries that it has acknowledged.
+func CheckExists(dir string) error {
+	path := filepath.Join(dir, logFile)
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		return fmt.Errorf("%s is missing or empty: %w", path, ErrDamaged)
+	}
+	return err
 }
 
 // OpenReadOnly opens a raft directory without changing it. The error wraps bolt.ErrTimeout if a node runs on the directory.
@@ -133,9 +156,6 @@ func (s *Store) bootstrap(voter raft.Server) error {
 func (s *Store) Reset(fsm *raftfsm.FSM, index, term uint64, voter raft.Server) error {
 	alone := raft.Configuration{Servers: []raft.Server{voter}}
 	meta := raft.SnapshotMeta{Index: index, Term: term, Configuration: alone, ConfigurationIndex: index}
-	if err := s.writeSnapshot(fsm, meta); err != nil {
-		return err
-	}
 	current, err := s.Term()
 	if err != nil {
 		return err
@@ -144,6 +164,9 @@ func (s *Store) Reset(fsm *raftfsm.FSM, index, term uint64, voter raft.Server) e
 		if err := s.SetUint64(termKey, term); err != nil {
 			return err
 		}
+	}
+	if err := s.WriteSnapshot(fsm, meta); err != nil { // after the term, which must never be lower than the snapshot's
+		return err
 	}
 	return s.deleteEntries()
 }

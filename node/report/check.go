@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -44,6 +45,7 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	in := inspection{
 		status: st, views: views, checks: r.askChecks(ctx, views), self: r.self,
 		settings: r.fsm.Settings(), layout: r.fsm.Layout(), now: fault.Now(), founding: r.foundingError(),
+		recovery: r.changes.RecoveryAdvice(),
 	}
 	lost, err := r.lostBlobs(ctx)
 	if err != nil {
@@ -88,6 +90,7 @@ type inspection struct {
 	cannotNotify  string   // see Config
 	founding      error    // see Config
 	largeReleases []string // see Config
+	recovery      string   // the advice if the majority is lost for good
 }
 
 // A checklist collects the results of one check.
@@ -125,12 +128,16 @@ func (in *inspection) report() api.CheckReport {
 }
 
 func (in *inspection) members(l *checklist) string {
+	in.emptiedMembers(l)
 	if in.founding != nil {
 		const do = "check the other nodes' logs, --advertise and the firewall; if you want fewer nodes, restart them with a lower --bootstrap-expect"
 		l.add(api.CheckError, "", do, "%v", in.founding)
 	}
 	for i, v := range in.views {
 		s := in.status.Nodes[min(i, len(in.status.Nodes)-1)]
+		if v.emptied {
+			continue
+		}
 		if v.answered {
 			if s.Lag > lagWarn {
 				l.add(api.CheckWarning, v.member.Name, "check the node's disk and network", "%d log entries behind the leader", s.Lag)
@@ -151,6 +158,20 @@ func (in *inspection) members(l *checklist) string {
 		l.add(api.CheckError, v.member.Name, do, "%s and not responding", v.state)
 	}
 	return fmt.Sprintf("%d of %d nodes are responding", len(in.views), len(in.views))
+}
+
+// emptiedMembers reports the members whose disks were replaced. They come first, because the advice for the others may not help then.
+func (in *inspection) emptiedMembers(l *checklist) {
+	for _, v := range in.views {
+		if !v.emptied {
+			continue
+		}
+		do := "start the other voters, and the empty node then replaces the member; if a majority is permanently lost, see `symkeep cluster recover`"
+		if in.status.Leader != "" {
+			do = "mount its disk, or let the empty node replace the member: it needs --join and --name " + v.member.Name + ", and its log says what it is waiting for"
+		}
+		l.add(api.CheckError, v.member.Name, cmp.Or(in.recovery, do), "a node with an empty data directory is running in its place")
+	}
 }
 
 // isReachable reports whether any member reaches a member at any of its ports.
@@ -186,7 +207,8 @@ func (in *inspection) quorum(l *checklist) string {
 	spare := alive - need
 	switch {
 	case spare < 0 || in.status.Leader == "":
-		l.add(api.CheckError, "", "start the voters that are down; if a majority is permanently lost, see `symkeep cluster recover`", "%d of %d voters are alive, but %d are needed: nothing can be pushed", alive, voters, need)
+		do := cmp.Or(in.recovery, "start the voters that are down; if a majority is permanently lost, see `symkeep cluster recover`")
+		l.add(api.CheckError, "", do, "%d of %d voters are alive, but %d are needed: nothing can be pushed", alive, voters, need)
 	case in.isSingleServer():
 		return "this node runs standalone, so nothing is served while it is down"
 	case voters == 1 && len(in.status.Nodes) < 3:
@@ -271,7 +293,7 @@ func (in *inspection) ports(l *checklist) string {
 			l.add(api.CheckWarning, from.member.Name, "set --peer-addr and --gossip-addr to addresses that other nodes can reach", "%s", c.LocalPorts)
 		}
 		for _, to := range in.views {
-			if !to.answered && !in.isReachable(to.member.ID) { // the check of members reports this node
+			if to.emptied || !to.answered && !in.isReachable(to.member.ID) { // the check of members reports this node
 				continue
 			}
 			for _, w := range []struct{ port, level, what string }{

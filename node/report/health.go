@@ -26,6 +26,9 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	}
 	var reasons []string
 	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
+	if advice := r.changes.RecoveryAdvice(); advice != "" {
+		add("%s", advice)
+	}
 	missing := 0
 	for _, s := range st.Nodes {
 		alive := s.Running()

@@ -45,6 +45,10 @@ func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
 		st.Term, st.LastIndex = c.CurrentTerm(), c.LastIndex()
 		st.Leader, st.IsLeader = catalog.NodeID(leaderID), c.State() == raft.Leader
 	}
+	if st.IsLeader { // an unreachable member doesn't receive the alarm about itself through the log
+		others := func(a catalog.Alarm) bool { return a.Code != catalog.AlarmNodeUnreachable }
+		st.Alarms = append(st.Alarms, slices.DeleteFunc(slices.Clone(r.fsm.Alarms()), others)...)
+	}
 	repl := r.replStatus()
 	if repl.Err != "" {
 		return st, errors.New(repl.Err)
@@ -128,6 +132,9 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	if err := r.changes.Refused(); err != nil {
 		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.name, err)), false
 	}
+	if i := slices.IndexFunc(answers, func(a peerapi.Status) bool { return a.IsLeader }); i >= 0 && st.Leader == "" {
+		st.Reasons = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, gets no heartbeats from the leader %s", r.name, answers[i].Name))
+	}
 	if behind != nil {
 		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.name, behind)), false
 	}
@@ -171,6 +178,7 @@ type memberView struct {
 	state     string
 	contact   time.Duration // time since the last contact; negative if there was none
 	answered  bool
+	emptied   bool           // a node with an empty data directory is running in its place
 	status    peerapi.Status // zero unless it answered
 	skew      time.Duration  // its wall clock minus the wall clock of this node
 	skewError time.Duration  // possible error of skew
@@ -185,7 +193,9 @@ func (r *Reporter) askMembers(ctx context.Context) []memberView {
 	}
 	out := make([]memberView, 0, len(table))
 	for _, m := range table {
-		out = append(out, views[m.ID])
+		v := views[m.ID]
+		v.emptied = !v.answered && r.members.Emptied(m)
+		out = append(out, v)
 	}
 	return out
 }

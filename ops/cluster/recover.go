@@ -19,7 +19,8 @@ func recoverCommand(env ops.Env) *cobra.Command {
 		Short: "recover a cluster that has permanently lost its quorum",
 		Long: "Recover a cluster after a majority of its voting members has been permanently lost. The command\n" +
 			"makes one surviving node the only voter. It works directly on the data directory, so stop the\n" +
-			"node first. Without --yes, it only shows the plan.\n\n" +
+			"node first. Without --yes, it only shows the plan. It also replaces the missing or corrupt Raft\n" +
+			"log of a single server.\n\n" +
 			"Any changes that this node did not receive will be lost. To lose as little as possible, first run\n" +
 			"the command without --yes on every surviving node. Choose the node with the highest term, or the\n" +
 			"highest index if the terms are equal.\n\n" +
@@ -49,13 +50,25 @@ func recoverCommand(env ops.Env) *cobra.Command {
 			if p, err = env.Offline.Recover(cmd.Context(), dir); err != nil {
 				return err
 			}
-			return ops.Printer{Env: env, JSON: json}.Line(p, "%s is now the only voter of cluster %s; start it, then start the other surviving nodes", p.Node, p.ClusterID)
+			return ops.Printer{Env: env, JSON: json}.Line(p, "%s", recoveredText(p))
 		},
 	}
 	ops.DataDirFlag(c.Flags(), &dir)
 	ops.JSONFlag(c.Flags(), &json)
 	ops.YesFlag(c.Flags(), &yes)
 	return c
+}
+
+// recoveredText says what a recovery has done, and what to do next.
+func recoveredText(p api.RecoverPlan) string {
+	text := fmt.Sprintf("%s is now the only voter of cluster %s; start it", p.Node, p.ClusterID)
+	if len(p.Voters) > 1 {
+		text += ", then start the other surviving nodes"
+	}
+	if len(p.Kept) > 0 {
+		text += "; the corrupt data is kept as " + strings.Join(p.Kept, " and ")
+	}
+	return text
 }
 
 // recoveryText says what a recovery would do.
@@ -79,6 +92,14 @@ func recoveryText(p api.RecoverPlan) []string {
 		lost = append(lost, fmt.Sprintf("%s (%s)", what, s.Addr))
 	}
 	lines := []string{fmt.Sprintf("make %s the only voter of cluster %s", name, p.ClusterID)}
+	for _, damage := range p.Damage {
+		lines = append(lines, "continue from the intact files, and keep any corrupt one: "+damage)
+	}
+	if p.Lost != "" {
+		return append(lines,
+			fmt.Sprintf("at term %d, index %d, this node was the only member: if others have joined since, do not recover it, but let it join them with an empty data directory", p.LastTerm, p.LastIndex),
+			"LOST: "+p.Lost)
+	}
 	if len(lost) > 0 {
 		lines = append(lines, "the other members will become non-voters: "+strings.Join(lost, "; ")+"; they remain members and can vote again if they return")
 	}

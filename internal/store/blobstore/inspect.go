@@ -1,12 +1,15 @@
 package blobstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -17,18 +20,32 @@ import (
 )
 
 // Inspect calls each for every entry in the index of a directory that no store has
-// open, and changes nothing. The error is fs.ErrNotExist without an index.
-func Inspect(dir string, each func(Entry) error) error {
+// open, and changes nothing. It also checks all other pages of the file. The error is fs.ErrNotExist without an index.
+func Inspect(dir string, each func(Entry) error) (err error) {
 	path := filepath.Join(dir, "local.db")
 	if _, err := os.Stat(path); err != nil {
 		return err
 	}
 	var lock lockfile.Holder
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, OpenFile: lock.OpenFile})
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if r := recover(); r != nil {
+			_ = lockfile.Close(lock.File) // it is still open if bolt.Open has panicked
+			err = fmt.Errorf("local index %s: a page cannot be read: %v", path, r)
+		}
+	}()
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, PreLoadFreelist: true, Timeout: time.Second, OpenFile: lock.OpenFile})
 	if err != nil {
 		return fmt.Errorf("local index %s: %w", path, err)
 	}
-	err = db.View(func(tx *bolt.Tx) error {
+	defer func() {
+		lock.Release()
+		err = errors.Join(err, db.Close())
+	}()
+	return db.View(func(tx *bolt.Tx) error {
+		if err := checkPages(tx); err != nil {
+			return fmt.Errorf("local index %s: %w", path, err)
+		}
 		blobs := tx.Bucket(blobsBucket)
 		if blobs == nil {
 			return fmt.Errorf("local index %s: the entry table is missing: %w", path, fs.ErrInvalid)
@@ -44,8 +61,24 @@ func Inspect(dir string, each func(Entry) error) error {
 			return each(e)
 		})
 	})
-	lock.Release()
-	return errors.Join(err, db.Close())
+}
+
+// checkPages returns the first fault in the structure of the file. It reads all rows first, because bbolt's own check runs in another
+// goroutine, where a memory fault would end the process.
+func checkPages(tx *bolt.Tx) (fault error) {
+	err := tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
+		return b.ForEach(func(k, v []byte) error {
+			crc32.Update(crc32.ChecksumIEEE(k), crc32.IEEETable, v) // only to read the bytes
+			return nil
+		})
+	})
+	if err != nil {
+		return err
+	}
+	for err := range tx.Check() {
+		fault = cmp.Or(fault, err)
+	}
+	return fault
 }
 
 // ForgetIndex makes the next Open read every blob file anew. What others keep in

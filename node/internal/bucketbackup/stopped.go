@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/datadir"
 	"symkeep/node/internal/bucketbackup/savedcatalog"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
@@ -31,7 +32,7 @@ func (s *Service) notBackingUp(b catalog.Bucket) *api.NotBackingUp {
 	case b.URL == "":
 		return nil
 	case corruption != nil && s.leading.Load():
-		state = s.adviseOnCorruption(b, corruption)
+		state = s.adviseOnCorruption()
 	case state != nil:
 		s.adviseOnOtherBackups(b, state)
 	case conflict != nil:
@@ -57,18 +58,14 @@ func (s *Service) noteConflict(err error) {
 	}
 }
 
-// adviseOnCorruption returns the state for a leader whose catalog is corrupt. It recommends transferring leadership, or a repair or
-// restore if this is the only node.
-func (s *Service) adviseOnCorruption(b catalog.Bucket, corruption error) *api.NotBackingUp {
+// adviseOnCorruption returns the state for a leader whose catalog is corrupt. It recommends transferring leadership, or a repair
+// if this is the only node.
+func (s *Service) adviseOnCorruption() *api.NotBackingUp {
 	reason := "the catalog on node " + s.Members.NameOf(s.Self) + " is corrupt"
 	if len(s.Members.Others()) > 0 { // their catalogs have every push, and a backup may not
 		return &api.NotBackingUp{Reason: reason, Before: "make sure that the other nodes are running", Command: "symkeep cluster transfer-leader"}
 	}
-	if errors.Is(corruption, raftfsm.ErrMiscounted) {
-		return &api.NotBackingUp{Reason: reason, Before: "stop the node", Command: `symkeep fsck --repair --data-dir "` + s.Blobs.Dir() + `"`}
-	}
-	return &api.NotBackingUp{Reason: reason, Command: s.restoreCommand(b),
-		Before: "download any builds pushed since the last backup, stop the node and keep its data directory"}
+	return &api.NotBackingUp{Reason: reason, Before: "stop the node", Command: datadir.Command(s.Blobs.Dir(), "fsck --repair")}
 }
 
 // restoreCommand returns the command line that restores from the bucket with this node's credential flags.

@@ -36,25 +36,37 @@ func (o observation) emptyNodes(previous []gossip.Meta) ([]gossip.Meta, error) {
 	return listed, nil
 }
 
+const ifDisksAreLost = "; if the disks of most voters are empty, run `symkeep cluster recover` on a node that still has its data"
+
+// isEmptied reports whether an empty node is running in the place of a dead member.
+func (o observation) isEmptied(member gossip.Peer) bool {
+	replaces := func(p gossip.Peer) bool { return p.Joiner() && isLive(p) && p.Name == member.Name }
+	return o.self.Name == member.Name || slices.ContainsFunc(o.peers, replaces)
+}
+
 func (o observation) checkNoCluster() error {
-	for _, p := range o.peers {
-		switch {
-		case p.Joiner():
-		case isLive(p):
-			return fmt.Errorf("node %s belongs to cluster %s, waiting to join it", p.Name, p.ClusterID)
-		default:
+	members := slices.DeleteFunc(slices.Clone(o.peers), gossip.Peer.Joiner)
+	if i := slices.IndexFunc(members, isLive); i >= 0 {
+		return fmt.Errorf("node %s belongs to cluster %s, waiting to join it%s", members[i].Name, members[i].ClusterID, ifDisksAreLost)
+	}
+	for _, p := range members {
+		if !o.isEmptied(p) {
 			return fmt.Errorf("node %s belongs to cluster %s, but is down: start it again, or restart the waiting nodes if that cluster is permanently lost", p.Name, p.ClusterID)
 		}
+	}
+	if len(members) > 0 {
+		return fmt.Errorf("node %s belonged to cluster %s, but its disk is empty now: if another member still has its data, run `symkeep cluster recover` there and start it; "+
+			"otherwise restart the waiting nodes to create a new cluster", members[0].Name, members[0].ClusterID)
 	}
 	for _, survey := range []map[string][]gossip.Response{o.responses, o.others} {
 		for seed, responses := range survey {
 			if i := slices.IndexFunc(responses, func(r gossip.Response) bool { return r.Cluster != "" }); i >= 0 {
-				return fmt.Errorf("cluster %s already exists at %s, waiting to join it", responses[i].Cluster, seed)
+				return fmt.Errorf("cluster %s already exists at %s, waiting to join it%s", responses[i].Cluster, seed, ifDisksAreLost)
 			}
 		}
 	}
 	if o.called {
-		return errors.New("members of an existing cluster are connecting to this node, waiting to join it")
+		return errors.New("members of an existing cluster are connecting to this node, waiting to join it" + ifDisksAreLost)
 	}
 	return nil
 }

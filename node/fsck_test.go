@@ -8,10 +8,13 @@ import (
 	"testing"
 	"time"
 
+	bolt "go.etcd.io/bbolt"
+
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/raftstore"
+	"symkeep/raftfsm/schema"
 )
 
 // compactLog takes a snapshot and drops the entries before it, as a node does after some hours.
@@ -133,6 +136,39 @@ func TestRepairAfterCompaction(t *testing.T) {
 	})
 }
 
+// TestRepairFlippedValue flips a bit that leaves the catalog consistent in itself, but makes a blob look like the wrong file.
+func TestRepairFlippedValue(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n, f := startCluster(t, 1)[0], breakpad(1, 200)
+		n.push("first", f)
+		n.halt()
+		changeBucket(t, n.catalogFile(), "blobs", func(b *bolt.Bucket) error {
+			d := f.digest()
+			row := schema.MustBlob(b.Get(d[:]))
+			row.Packed.SHA256[0] ^= 1
+			return b.Put(d[:], row.Encode())
+		})
+		if r, _ := n.repair(); !r.OK || len(r.Problems) != 1 || r.Problems[0].Check != "catalog" {
+			t.Fatalf("Fsck = %+v, want a repaired catalog", r)
+		}
+		n.start()
+		awaitHealthy(t, n)
+		n.serves(f)
+	})
+}
+
+// TestRecountWarnsMember expects a warning, because a member that is repaired alone shuts down as diverged.
+func TestRecountWarnsMember(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 2)[1]
+		n.halt()
+		editHead(t, n, func(h *schema.Head) { h.States[catalog.StateOpen]++ })
+		if r, _ := n.repair(); !r.OK || len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "all other members") {
+			t.Errorf("Fsck = %+v, want a repair and a warning", r)
+		}
+	})
+}
+
 // TestMemberInventsNoLog also expects that a catalog from before the other members joined doesn't make fsck believe that the node is alone.
 func TestMemberInventsNoLog(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
@@ -196,7 +232,7 @@ func TestEmptiedMajority(t *testing.T) {
 		time.Sleep(20 * time.Second)
 
 		const want = "symkeep cluster recover --data-dir "
-		if _, body := nodes[0].get("/readyz"); !strings.Contains(string(body), want) || !strings.Contains(string(body), "are empty") {
+		if _, body := nodes[0].get("/readyz"); !strings.Contains(string(body), want) || !strings.Contains(string(body), "disk is empty") {
 			t.Errorf("/readyz of an empty node = %s, want the cause and the command", body)
 		}
 		report, err := survivor.CheckCluster(t.Context())

@@ -77,7 +77,7 @@ func writeFsck(w io.Writer, r api.FsckReport) error {
 	case !r.OK:
 		state = "PROBLEMS, see above"
 	case len(r.Warnings) > 0:
-		state = "repaired, but read the warning above before you start the node"
+		state = "no problems remain, but read the warning above before you start the node"
 	}
 	_, err := fmt.Fprintf(w, "node %s of cluster %s: catalog at index %d, log up to %d; %s (%s) read, %s damaged, %s missing, %s unknown to the catalog\n%s\n",
 		r.Node, r.ClusterID, r.Applied, max(r.LastIndex, r.Snapshot), render.Count(r.Blobs, "blob"), render.Size(r.Bytes),

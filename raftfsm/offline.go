@@ -9,9 +9,11 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/raftfsm/internal/integrity"
 	"symkeep/raftfsm/schema"
+	"symkeep/raftfsm/view"
 )
 
 // OpenReadOnly opens the catalog of a node that does not run, to look at it. The
@@ -60,6 +62,15 @@ func (f *FSM) CheckPages() (faults []string, err error) {
 		return []string{err.Error()}, nil
 	}
 	return nil, err
+}
+
+// Digest computes the digest of all rows, as a CheckContents does. Catalogs that have applied the same log have the same one.
+func (f *FSM) Digest(ctx context.Context) (digest catalog.Digest, err error) {
+	err = f.view(func(tx *bolt.Tx) error {
+		digest, err = view.DigestOf(ctx, tx, bucketsOf(f.FeatureLevel()))
+		return err
+	})
+	return digest, err
 }
 
 // VerifySnapshot reads a whole snapshot and compares it with its hash. Errors wrap

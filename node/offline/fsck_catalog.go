@@ -31,7 +31,8 @@ func (c *fsck) checkStores(ctx context.Context) (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if sv.fsm != nil && sv.fsm.ClusterID() != "" && sv.fsm.ClusterID() != c.report.ClusterID {
+	c.checkContent(ctx, sv)
+	if sv.fsm != nil && sv.catalogErr == nil && sv.fsm.ClusterID() != "" && sv.fsm.ClusterID() != c.report.ClusterID {
 		c.add(api.FsckProblem{Check: "identity", Do: doIdentity,
 			Found: fmt.Sprintf("cluster-id says %q, but the catalog belongs to cluster %s", c.report.ClusterID, sv.fsm.ClusterID())})
 	}
@@ -67,6 +68,23 @@ func (c *fsck) takeSurvey(ctx context.Context) (*survey, error) {
 		}
 	}
 	return sv, err
+}
+
+// checkContent finds corruption within the values of a single server's catalog. Other members compare their catalogs while they run.
+func (c *fsck) checkContent(ctx context.Context, sv *survey) {
+	if sv.applied() == 0 || errors.Join(sv.catalogErr, sv.miscount, sv.logErr, sv.snapshotErr) != nil {
+		return
+	}
+	tl := sv.logTimeline()
+	if !tl.complete || !sv.isAlone(tl) {
+		return
+	}
+	switch err := sv.compareWithLog(ctx, tl); {
+	case errors.Is(err, errDiffers):
+		sv.catalogErr = err
+	case err != nil:
+		c.report.Warnings = append(c.report.Warnings, fmt.Sprintf("the catalog was not compared with the Raft log, which needs room for a copy of fsm.db: %v", err))
+	}
 }
 
 // reportStores adds the problems that remain.

@@ -39,6 +39,8 @@ type survey struct {
 	snapshots   raft.SnapshotStore
 	snapshot    *raft.SnapshotMeta // the newest one; nil if there is none, or its metadata is corrupt
 	snapshotErr error
+
+	snapshotApplied uint64 // of the catalog in the snapshot; the index in the metadata also counts Raft's own entries
 }
 
 // takeSurvey reads the three files completely. An error means that they could not be checked, for example because a node is running.
@@ -105,6 +107,8 @@ func (sv *survey) applied() uint64 {
 	return sv.fsm.AppliedIndex()
 }
 
+func (sv *survey) hasSnapshot() bool { return sv.snapshot != nil && sv.snapshotErr == nil }
+
 // snapshotIndex returns the log index of the newest snapshot, or 0.
 func (sv *survey) snapshotIndex() uint64 {
 	if sv.snapshot == nil {
@@ -162,7 +166,7 @@ func (sv *survey) checkEntries(ctx context.Context) error {
 	var term uint64
 	for i := sv.first; i <= sv.last && i > 0 && ctx.Err() == nil; i++ {
 		var e raft.Log
-		err := sv.store.ReadEntry(i, &e)
+		err := sv.readEntry(i, &e)
 		if errors.Is(err, raft.ErrLogNotFound) && i <= sv.snapshotIndex() {
 			i = sv.snapshotIndex() // a snapshot that a leader sent replaces these entries
 			continue
@@ -170,7 +174,7 @@ func (sv *survey) checkEntries(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("raft/raft.db: log index %d: %w", i, err)
 		}
-		if term = e.Term; e.Type != raft.LogCommand {
+		if term = e.Term; e.Type != raft.LogCommand || i <= sv.applied() {
 			continue
 		}
 		if _, err := raftfsm.Decode(e.Data); err != nil { // its checksum is right
@@ -186,6 +190,17 @@ func (sv *survey) checkEntries(ctx context.Context) error {
 		err = fmt.Errorf("raft/raft.db: the current term is %d, but the log contains term %d: %w", current, term, raftstore.ErrDamaged)
 	}
 	return err
+}
+
+// readEntry also checks that a configuration can be decoded, because the first one has no checksum.
+func (sv *survey) readEntry(index uint64, e *raft.Log) error {
+	return withoutPanic(func() error {
+		err := sv.store.ReadEntry(index, e)
+		if err == nil && e.Type == raft.LogConfiguration {
+			raft.DecodeConfiguration(e.Data)
+		}
+		return err
+	})
 }
 
 func (sv *survey) checkSnapshot(context.Context) error {
@@ -250,9 +265,11 @@ func (sv *survey) verifySnapshot() error {
 		return err
 	}
 	defer file.Close()
-	if _, err := raftfsm.VerifySnapshot(file); err != nil {
+	info, err := raftfsm.VerifySnapshot(file)
+	if err != nil {
 		return err
 	}
+	sv.snapshotApplied = info.AppliedIndex
 	_, r, err := sv.snapshots.Open(meta.ID) // compares the checksum in the metadata
 	if err != nil {
 		return fmt.Errorf("meta.json is corrupt: %w", err)

@@ -49,20 +49,25 @@ func (sv *survey) bestTimeline() (best timeline, found bool) {
 			best, found = tl, true
 		}
 	}
-	hasSnapshot := sv.snapshot != nil && sv.snapshotErr == nil
-	if sv.catalogErr == nil && (!hasSnapshot || sv.applied() >= sv.snapshot.Index) {
+	if sv.catalogErr == nil && (!sv.hasSnapshot() || sv.applied() >= sv.snapshot.Index) {
 		consider(sv.catalogTimeline())
 	}
-	if hasSnapshot {
-		s := sv.snapshot
-		consider(sv.follow(timeline{base: fromSnapshot, baseIndex: s.Index, lastTerm: s.Term, servers: s.Configuration.Servers}))
-	} else if sv.catalogErr != nil {
-		consider(sv.follow(timeline{base: fromNothing}))
+	if sv.catalogErr != nil || sv.hasSnapshot() {
+		consider(sv.logTimeline())
 	}
 	if sv.catalogErr != nil && sv.fsm != nil {
 		consider(sv.catalogTimeline())
 	}
 	return best, found
+}
+
+// logTimeline returns the timeline that doesn't depend on the catalog.
+func (sv *survey) logTimeline() timeline {
+	if !sv.hasSnapshot() {
+		return sv.follow(timeline{base: fromNothing})
+	}
+	s := sv.snapshot
+	return sv.follow(timeline{base: fromSnapshot, baseIndex: s.Index, lastTerm: s.Term, servers: s.Configuration.Servers})
 }
 
 func (sv *survey) catalogTimeline() timeline {
@@ -71,7 +76,7 @@ func (sv *survey) catalogTimeline() timeline {
 	if err != nil {
 		return timeline{}
 	}
-	if s := sv.snapshot; s != nil && sv.snapshotErr == nil && s.ConfigurationIndex >= at { // a recovery or a restore has replaced the servers
+	if s := sv.snapshot; sv.hasSnapshot() && s.ConfigurationIndex >= at { // a recovery or a restore has replaced the servers
 		conf = s.Configuration
 	}
 	return sv.follow(timeline{base: fromCatalog, baseIndex: info.AppliedIndex, lastTerm: info.AppliedTerm, servers: conf.Servers})
@@ -82,7 +87,7 @@ func (sv *survey) follow(tl timeline) timeline {
 	tl.lastIndex = tl.baseIndex
 	for sv.store != nil && tl.lastIndex < sv.last {
 		var e raft.Log
-		if sv.store.ReadEntry(tl.lastIndex+1, &e) != nil || e.Term < tl.lastTerm { // an entry from an older term was never committed
+		if sv.readEntry(tl.lastIndex+1, &e) != nil || e.Term < tl.lastTerm { // an entry from an older term was never committed
 			break
 		}
 		if e.Type == raft.LogConfiguration {
@@ -114,10 +119,11 @@ func (sv *survey) soleVoter(tl timeline) raft.Server {
 
 // loss says what a single server loses if it continues from a timeline. It applies each change to the catalog before it acknowledges it.
 func (sv *survey) loss(tl timeline) string {
+	catalogSeemsCurrent := sv.catalogErr == nil && sv.applied() >= max(sv.snapshotApplied, 1) // a failed start replaces a missing one with an empty one
 	switch {
 	case tl.complete:
 		return "nothing"
-	case tl.base == fromCatalog && sv.catalogErr == nil && sv.logErr != nil:
+	case catalogSeemsCurrent && sv.logErr != nil:
 		return fmt.Sprintf("log entries after index %d, none of which was acknowledged unless fsm.db is an old copy", tl.lastIndex)
 	}
 	return fmt.Sprintf("all changes after log index %d, including acknowledged pushes", tl.lastIndex)
@@ -190,6 +196,37 @@ func (sv *survey) rebuildCatalog(ctx context.Context, tl timeline, check func(pa
 		return kept, err
 	}
 	return kept, durable.Sync(sv.dir)
+}
+
+// errDiffers is the problem of a catalog that is consistent in itself, for example after a bit has flipped within a hash.
+var errDiffers = errors.New("the content of fsm.db differs from the Raft log and its snapshot, which have checksums")
+
+// compareWithLog computes the catalog again in a temporary file, and returns errDiffers if the rows are not the same. The catalog must be
+// open, and tl must be a complete logTimeline.
+func (sv *survey) compareWithLog(ctx context.Context, tl timeline) (err error) {
+	fresh := sv.catalogPath() + rebuildSuffix
+	if err := os.RemoveAll(fresh); err != nil {
+		return err
+	}
+	defer os.Remove(fresh)
+	tl.lastIndex = max(tl.baseIndex, sv.applied())
+	if err := sv.buildCatalog(ctx, fresh, tl); err != nil {
+		return err
+	}
+	computed, err := raftfsm.OpenReadOnly(fresh)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, computed.Close()) }()
+	if computed.AppliedIndex() > sv.applied() { // the node will replace the catalog with the snapshot
+		return nil
+	}
+	want, wantErr := computed.Digest(ctx)
+	got, gotErr := sv.fsm.Digest(ctx)
+	if err := errors.Join(wantErr, gotErr); err != nil || got == want {
+		return err
+	}
+	return errDiffers
 }
 
 func (sv *survey) buildCatalog(ctx context.Context, path string, tl timeline) (err error) {

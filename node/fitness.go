@@ -20,6 +20,7 @@ const (
 	fitnessEvery     = time.Second
 	badDiskRetry     = time.Minute // between two attempts to hand over leadership
 	unreachableRetry = 5 * time.Second
+	strandedPause    = 10 * leader.ElectionTimeout // for the others to elect a leader
 )
 
 var (
@@ -91,24 +92,38 @@ func (n *Node) runHandOvers(ctx context.Context) error {
 		if !n.leader.Leads() || n.fsm.MemberCount() < 2 {
 			continue
 		}
-		view, voters := n.members.Health(), n.leader.Voters()
-		if view.Unreachable(voters) && time.Since(triedNetwork) > unreachableRetry {
+		if time.Since(triedNetwork) > unreachableRetry && n.handOverForNetwork(ctx) {
 			triedNetwork = time.Now()
-			n.HandOverToFit(ctx, errUnreachable)
-			continue
-		}
-		if time.Since(triedDisk) <= badDiskRetry {
-			continue
-		}
-		if cause := n.disk.HealthError(); cause != nil {
+		} else if time.Since(triedDisk) > badDiskRetry && n.handOverForDisk(ctx) {
 			triedDisk = time.Now()
-			n.HandOverToFit(ctx, cause)
-		} else if faster := view.FasterLeaders(voters); len(faster) > 0 {
-			triedDisk = time.Now()
-			n.handOverToFaster(ctx, faster)
 		}
 	}
 	return nil
+}
+
+// handOverForNetwork reports whether it had a reason to give up leadership.
+func (n *Node) handOverForNetwork(ctx context.Context) (tried bool) {
+	switch view, voters := n.members.Health(), n.leader.Voters(); {
+	case view.Unreachable(voters):
+		n.HandOverToFit(ctx, errUnreachable)
+	case view.Stranded(voters): // a transfer would have to send the log to the successor first
+		n.log.Warn("stepping down as leader", "node", n.name, "err", errIsolated)
+		n.stream.Load().Pause(strandedPause)
+	default:
+		return false
+	}
+	return true
+}
+
+// handOverForDisk reports whether it had a reason to give up leadership.
+func (n *Node) handOverForDisk(ctx context.Context) (tried bool) {
+	if cause := n.disk.HealthError(); cause != nil {
+		n.HandOverToFit(ctx, cause)
+		return true
+	}
+	faster := n.members.Health().FasterLeaders(n.leader.Voters())
+	n.handOverToFaster(ctx, faster)
+	return len(faster) > 0
 }
 
 // handOverToFaster makes the first of the voters that is fit to lead the leader.

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
 )
 
 // A faultyCluster is three nodes whose peer ports and disks can fail while their gossip works.
@@ -22,6 +26,7 @@ type faultyCluster struct {
 	in, out   map[*testNode]*memnet.Host // own the listeners and the outgoing connections
 	syncDelay map[*testNode]*atomic.Int64
 	pushes    uint64
+	lowMTU    atomic.Pointer[testNode] // loses large packets on all peer connections
 }
 
 func startFaultyCluster(t *testing.T) *faultyCluster {
@@ -29,7 +34,7 @@ func startFaultyCluster(t *testing.T) *faultyCluster {
 	for i := range 3 {
 		n, delay := newTestNode(t, fmt.Sprint("n", i+1)), new(atomic.Int64)
 		c.in[n], c.out[n], c.syncDelay[n] = testNet.NewHost(), testNet.NewHost(), delay
-		n.cfg.network.listen, n.cfg.network.dial = c.in[n].Listen, c.out[n].DialContext
+		n.cfg.network.listen, n.cfg.network.dial = c.in[n].Listen, c.dialer(n)
 		n.cfg.syncProbe = func(*os.File) error {
 			time.Sleep(time.Duration(delay.Load()))
 			return nil
@@ -42,6 +47,34 @@ func startFaultyCluster(t *testing.T) *faultyCluster {
 	}
 	byRole(t, c.nodes)
 	return c
+}
+
+func (c *faultyCluster) dialer(from *testNode) api.DialFunc {
+	host := c.out[from]
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := host.DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &lossyConn{Conn: conn, losesLarge: func() bool {
+			n := c.lowMTU.Load()
+			return n != nil && (n == from || n.peerAdvertised == addr)
+		}}, nil
+	}
+}
+
+// A lossyConn sends nothing more after a large packet was lost, as TCP does.
+type lossyConn struct {
+	net.Conn
+	losesLarge func() bool
+	stuck      bool
+}
+
+func (c *lossyConn) Write(p []byte) (int, error) {
+	if c.stuck = c.stuck || len(p) > 1400 && c.losesLarge(); c.stuck {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
 }
 
 // block drops the packets of all connections from some nodes to the peer ports of others.
@@ -136,6 +169,27 @@ func TestUnreachableLeader(t *testing.T) {
 			t.Errorf("TransferLeader through the node that gets no heartbeats = %v, want nil and another leader", err)
 		}
 		heal()
+		others[0].awaitAlarms(20 * time.Second)
+	})
+}
+
+// TestLeaderLosesLargePackets has a leader whose heartbeats arrive, but not its larger log entries.
+func TestLeaderLosesLargePackets(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		old, others := leaderOf(t, c.nodes...)
+		c.lowMTU.Store(old)
+		large := raftfsm.RaiseAlarm{Alarm: catalog.Alarm{Node: old.id.Node, Code: catalog.AlarmClock, Text: strings.Repeat("x", 2000)}}
+		var proposing sync.WaitGroup
+		defer proposing.Wait()
+		proposing.Go(func() { old.leader.ProposeHere(large) })
+		time.Sleep(20 * time.Second)
+		if !others[0].leader.Leads() && !others[1].leader.Leads() {
+			t.Error("no other node leads after 20 seconds")
+		}
+		c.wantQuickPushes(others...)
+		others[0].awaitAlarms(20*time.Second, old.cfg.Name+" node-unreachable")
+		c.lowMTU.Store(nil)
 		others[0].awaitAlarms(20 * time.Second)
 	})
 }

@@ -22,8 +22,8 @@ func (s *Service) RecoveryAdvice() string {
 	if len(emptied) == 0 || len(voters)-len(emptied) > len(voters)/2 || knowsLeader(s.leader.Raft()) {
 		return ""
 	}
-	return fmt.Sprintf("stop %s and run `%s`: the disks of %s are empty, so there can be no leader. If they are only not mounted, mount them instead",
-		s.name, datadir.Command(s.cfg.DataDir, "cluster recover"), strings.Join(emptied, " and "))
+	return fmt.Sprintf("the disk is empty on %s, so there can be no leader: stop %s and run `%s`, unless a disk is merely not mounted",
+		strings.Join(emptied, " and "), s.name, datadir.Command(s.cfg.DataDir, "cluster recover"))
 }
 
 // explainNoLeader replaces the error of a new node's join request if waiting would not help.

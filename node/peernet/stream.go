@@ -2,6 +2,7 @@ package peernet
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -24,6 +25,7 @@ type Stream struct {
 	mu     sync.Mutex
 	conns  map[*streamConn]bool
 	closed chan struct{}
+	paused time.Time // Dial fails until then
 }
 
 // NewStream returns a Stream that accepts connections from Listener.Raft. Other nodes connect to it at the advertised
@@ -74,6 +76,23 @@ func (s *Stream) Close() error {
 	return s.accepted.Close()
 }
 
+// Pause closes all connections, and opens none for some time. A leader then loses its majority, and cannot win the next election.
+func (s *Stream) Pause(lasts time.Duration) {
+	s.mu.Lock()
+	s.paused = time.Now().Add(lasts)
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	for _, c := range conns {
+		c.Close()
+	}
+}
+
+func (s *Stream) isPaused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.paused)
+}
+
 // A streamConn is an open connection of a Stream.
 type streamConn struct {
 	net.Conn
@@ -90,6 +109,9 @@ func (c *streamConn) Close() error {
 
 // Dial implements raft.StreamLayer.
 func (s *Stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	if s.isPaused() {
+		return nil, errors.New("this node is leaving the election to the other voters")
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	conn, err := s.dialer.Dial(ctx, string(addr), peerapi.KindRaft)

@@ -129,11 +129,11 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	}
 	st.Lost, st.Bucket = lost.Needed, r.bucketStatus()
 	r.computeHealth(&st, roles, lost.Deleted)
-	if err := r.changes.Refused(); err != nil {
-		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.name, err)), false
-	}
 	if i := slices.IndexFunc(answers, func(a peerapi.Status) bool { return a.IsLeader }); i >= 0 && st.Leader == "" {
 		st.Reasons = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, gets no heartbeats from the leader %s", r.name, answers[i].Name))
+	}
+	if err := r.changes.Refused(); err != nil {
+		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.name, err)), false
 	}
 	if behind != nil {
 		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.name, behind)), false

@@ -23,7 +23,8 @@ const (
 	suspectAfter = 2 // failed pings in a row
 	// silentAfter is how long no ping may arrive from a member before this node believes that the member can't reach it. Under overload,
 	// pings time out but still arrive.
-	silentAfter = 10 * time.Second
+	silentAfter   = 10 * time.Second
+	strandedAfter = 2*pingTimeout + suspectTimeout // so even a patient ping has failed
 )
 
 // Members is the member table, combined with gossip.
@@ -113,6 +114,16 @@ func (v *View) Isolated(voters []catalog.NodeID) bool {
 func (v *View) Unreachable(voters []catalog.NodeID) bool {
 	cutOff := count(voters, func(id catalog.NodeID) bool { return v.isCutOffFrom(v.link(id)) })
 	return cutOff > len(voters)/2
+}
+
+// Stranded reports whether this node has been unable to reach a majority of the voters for some time, although they work among themselves.
+// A leader can be stranded if only its small packets arrive.
+func (v *View) Stranded(voters []catalog.NodeID) bool {
+	lost := count(voters, func(id catalog.NodeID) bool {
+		l := v.link(id)
+		return l.isSuspect() && l.pinged.Sub(l.failing) >= strandedAfter && v.announces(id, gossip.Connected)
+	})
+	return lost > len(voters)/2
 }
 
 // Substitute returns another member that, according to gossip, is ready and reaches a majority of the voters.

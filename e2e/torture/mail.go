@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
+	"net/http"
 	"net/mail"
 	"os"
 	"os/exec"
@@ -17,25 +19,31 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"symkeep/internal/catalog"
+	"symkeep/e2e/rig"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/testenv/freeport"
 )
 
 // A mailbox is a real mail server on the harness's loopback and a door to it from
-// the hosts' network.
+// the hosts' network, and a webhook. Both are interrupted at random.
 type mailbox struct {
 	dir, script string
 	target      string
 	door        net.Listener
 	carriers    sync.WaitGroup
+	hook        *webhook
+
+	doorShut         atomic.Bool
+	endInterruptions func()         // waits until both receivers work again
+	interruptions    map[string]int // read it only after endInterruptions
 }
 
 // openMailbox starts the server with its state in dir and the door at the address
 // that hosts see of the harness.
-func openMailbox(dir, script, outside string) (*mailbox, error) {
+func openMailbox(dir, script, outside string, seed uint64) (*mailbox, error) {
 	free, err := freeport.Reserve()
 	if err != nil {
 		return nil, err
@@ -48,8 +56,56 @@ func openMailbox(dir, script, outside string) (*mailbox, error) {
 	if b.door, err = net.Listen("tcp", net.JoinHostPort(outside, "0")); err != nil {
 		return nil, errors.Join(err, b.run("stop"))
 	}
+	if b.hook, err = startWebhook(outside); err != nil {
+		return nil, errors.Join(err, b.door.Close(), b.run("stop"))
+	}
 	b.carriers.Go(b.serve)
+	ctx, cancel := context.WithCancel(context.Background())
+	var interrupting sync.WaitGroup
+	interrupting.Go(func() { b.interrupt(ctx, rand.New(rand.NewPCG(seed, 7))) })
+	b.endInterruptions = func() {
+		cancel()
+		interrupting.Wait()
+	}
 	return b, nil
+}
+
+// subscribe has the cluster at url send every verdict to both receivers.
+func (b *mailbox) subscribe(ctx context.Context, url string) error {
+	return errors.Join(rig.MailVerdicts(ctx, url, "dev@corp.example"), b.hook.subscribe(ctx, url))
+}
+
+// interrupt breaks the relay, the webhook or both for a few seconds at a time, until ctx ends.
+func (b *mailbox) interrupt(ctx context.Context, rnd *rand.Rand) {
+	b.interruptions = map[string]int{}
+	responses := []int32{http.StatusServiceUnavailable, http.StatusInternalServerError, http.StatusTooManyRequests, acceptsSilently}
+	for sleep.For(ctx, time.Duration(10+rnd.IntN(30))*time.Second) {
+		which := rnd.IntN(3)
+		if which != 0 {
+			b.doorShut.Store(true)
+			b.interruptions["mails"]++
+		}
+		if which != 1 {
+			b.hook.status.Store(responses[rnd.IntN(len(responses))])
+			b.interruptions["webhook"]++
+		}
+		sleep.For(ctx, time.Duration(1+rnd.IntN(7))*time.Second)
+		b.doorShut.Store(false)
+		b.hook.status.Store(0)
+	}
+}
+
+// A doorway passes the relay's responses to a node, and breaks the conversation once the door is shut.
+type doorway struct {
+	node io.Writer
+	shut *atomic.Bool
+}
+
+func (d doorway) Write(p []byte) (int, error) {
+	if d.shut.Load() {
+		return 0, net.ErrClosed
+	}
+	return d.node.Write(p)
 }
 
 // run runs the script. The daemon that it leaves behind keeps its output, which
@@ -98,7 +154,7 @@ func (b *mailbox) carry(client net.Conn) {
 	back := make(chan struct{})
 	go func() {
 		defer close(back)
-		io.Copy(client, server)
+		_, _ = io.Copy(doorway{client, &b.doorShut}, server) // an error is an interruption
 		client.Close()
 	}()
 	io.Copy(server, client)
@@ -107,7 +163,8 @@ func (b *mailbox) carry(client net.Conn) {
 }
 
 func (b *mailbox) close() error {
-	err := b.door.Close()
+	b.endInterruptions()
+	err := errors.Join(b.door.Close(), b.hook.server.Close())
 	b.carriers.Wait()
 	return errors.Join(err, b.run("stop"))
 }
@@ -122,80 +179,47 @@ func (b *mailbox) founderFlags() []string {
 	return []string{"--mail-from", "symkeep@corp.example", "--mail-to", "dev@corp.example"}
 }
 
-var messageID = regexp.MustCompile(`^<(\d+)\.([0-9A-Z]{26})@[0-9a-f-]{36}>$`)
+// acceptedMail matches the line that Exim logs before it confirms an email.
+var acceptedMail = regexp.MustCompile(` <= .* id=(\S+)`)
 
-// read returns the ids of the messages about each package, with how often each
-// came, and how many mails were about something else.
-func (b *mailbox) read() (about map[catalog.PackageID]map[string]int, others int, err error) {
-	about = map[catalog.PackageID]map[string]int{}
+// read returns the delivered emails about packages, in the order in which the relay accepted them.
+func (b *mailbox) read() (got []message, err error) {
 	names, err := filepath.Glob(filepath.Join(b.dir, "Maildir/new/*"))
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
+	subjects := map[string][]string{} // of each copy, by Message-ID
 	for _, name := range names {
-		id, text, err := readMail(name)
+		header, err := readMailHeader(name)
 		if err != nil {
-			return nil, 0, fmt.Errorf("mail %s: %w", name, err)
+			return nil, fmt.Errorf("mail %s: %w", name, err)
 		}
-		m := messageID.FindStringSubmatch(id)
-		if m == nil || !strings.Contains(text, m[2]) {
-			others++
+		id := strings.Trim(header.Get("Message-ID"), "<>")
+		subjects[id] = append(subjects[id], header.Get("Subject"))
+	}
+	log, err := os.ReadFile(filepath.Join(b.dir, "log/mainlog"))
+	for _, line := range acceptedMail.FindAllStringSubmatch(string(log), -1) {
+		id := line[1]
+		if len(subjects[id]) == 0 { // not delivered yet
 			continue
 		}
-		p := catalog.PackageID(m[2])
-		if about[p] == nil {
-			about[p] = map[string]int{}
+		if m, ok := parseMessage(id, subjects[id][0]); ok {
+			got = append(got, m)
 		}
-		about[p][id]++
+		subjects[id] = subjects[id][1:]
 	}
-	return about, others, nil
+	return got, err
 }
 
-func readMail(name string) (id, text string, err error) {
+func readMailHeader(name string) (mail.Header, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", "", err
+		return nil, err
 	}
 	defer f.Close()
 	m, err := mail.ReadMessage(bufio.NewReader(f))
 	if err != nil {
-		return "", "", err
+		return nil, err
 	}
-	b, err := io.ReadAll(m.Body)
-	return m.Header.Get("Message-ID"), string(b), err
-}
-
-// checkMail wants a mail about every verdict, within the limit.
-func (a *audit) checkMail(ctx context.Context, b *mailbox, limit time.Duration) error {
-	for deadline := time.Now().Add(limit); ; sleep.For(ctx, 250*time.Millisecond) {
-		about, others, err := b.read()
-		if err != nil {
-			return err
-		}
-		var lacking []string
-		verdicts, mails, twice := 0, 0, 0
-		for _, row := range a.rows {
-			if row.VerdictIndex == 0 {
-				continue
-			}
-			verdicts++
-			if len(about[row.ID]) == 0 {
-				lacking = append(lacking, fmt.Sprintf("%s (%s, verdict at %d)", row.ID, row.Version, row.VerdictIndex))
-			}
-			for _, n := range about[row.ID] {
-				mails += n
-				twice += n - 1
-			}
-		}
-		if len(lacking) > 0 && time.Now().Before(deadline) && ctx.Err() == nil {
-			continue
-		}
-		if len(lacking) > 0 {
-			a.tally.late("audit: no mail about %d of %d verdicts, such as %s", len(lacking), verdicts, lacking[0])
-		}
-		a.tally.add("mails", "of verdicts", mails-twice)
-		a.tally.add("mails", "sent again", twice)
-		a.tally.add("mails", "of alarms and others", others)
-		return nil
-	}
+	return m.Header, nil
 }

@@ -49,7 +49,7 @@ func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox,
 	if r, err = rig.New(rc); err != nil {
 		return nil, nil, nil, err
 	}
-	box, err = openMailbox(filepath.Join(cfg.dir, "mail"), cfg.mail, r.Outside())
+	box, err = openMailbox(filepath.Join(cfg.dir, "mail"), cfg.mail, r.Outside(), cfg.seed)
 	if err != nil {
 		return nil, nil, nil, errors.Join(err, r.Close())
 	}
@@ -113,7 +113,7 @@ func (c *crew) found(ctx context.Context, box *mailbox) error {
 	if err := c.waitHealthy(ctx); err != nil {
 		return err
 	}
-	return rig.MailVerdicts(ctx, c.members()[0].URL(), "dev@corp.example")
+	return box.subscribe(ctx, c.members()[0].URL())
 }
 
 // torture runs the clients and the schedule until it is time for the audit, and

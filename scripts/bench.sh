@@ -10,6 +10,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 studio_base=3a8b2085 # the targets of the studio part refer to this commit
+backlog_base=63f7b05e # the last release that sent notifications in any order
 parts=$(echo "$PARTS" | tr , ' ')
 
 # runs PART... succeeds if one of its arguments is going to run.
@@ -58,6 +59,7 @@ scripts/need.sh $needs
 
 if runs push nightly farm; then build_commit "$RELEASED" tmp/symkeep-base; fi
 if runs studio; then build_commit "$studio_base" tmp/symkeep-studio-base; fi
+if runs backlog; then build_commit "$backlog_base" tmp/symkeep-backlog-base; fi
 
 # The failover part is a Go test, and e2e/bench has all others.
 others=

@@ -49,6 +49,9 @@ type config struct {
 
 	shareFiles int // on the larger file share of the share part
 
+	backlogBase string // the build that the backlog part compares with
+	messages    int    // in its backlog
+
 	pushes int // measured in each series of the nightly and share parts
 	builds int // stored before the nightly part measures lookups
 
@@ -70,7 +73,7 @@ var parts = []part{
 	{"serve", serve}, {"first", firstDownloads}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
-	{"nightly", nightly}, {"farm", farm}, {"studio", studio}, {"share", shareLatency},
+	{"nightly", nightly}, {"farm", farm}, {"studio", studio}, {"share", shareLatency}, {"backlog", backlog},
 }
 
 func partNames() (names []string) {
@@ -100,6 +103,8 @@ func main() {
 	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
 	flag.StringVar(&cfg.released, "released", "tmp/symkeep-base", "the build that the part push compares with")
 	flag.StringVar(&cfg.studioBase, "studio-base", "tmp/symkeep-studio-base", "the build that the studio part compares with")
+	flag.StringVar(&cfg.backlogBase, "backlog-base", "tmp/symkeep-backlog-base", "the build that the backlog part compares with")
+	flag.IntVar(&cfg.messages, "messages", 10_000, "number of queued notifications in the backlog part")
 	flag.IntVar(&cfg.scale, "scale", 100, "size of the studio part's files, in percent")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+

@@ -71,7 +71,7 @@ func TestNotifications(t *testing.T) {
 	leader.kill()
 	next := c.leader()
 	github.stop(false)
-	// The leader may send waiting notices in any order, so GitHub gets each status before the next push.
+	// Statuses of different commits may arrive in any order, so GitHub gets each status before the next push.
 	awaitGitHub := func(want int) {
 		t.Helper()
 		eventually(t, fmt.Sprint("status ", want, " on GitHub"), func() error {
@@ -109,9 +109,13 @@ func TestNotifications(t *testing.T) {
 	about := map[catalog.PackageID]int{}
 	for _, m := range box.messages(t) {
 		for _, id := range []catalog.PackageID{failed, fixed, good} {
-			if strings.Contains(m.text, string(id)) && strings.Contains(m.html, string(id)) {
+			if strings.Contains(m.Header.Get("Message-ID"), string(id)) && strings.Contains(m.text, string(id)) && strings.Contains(m.html, string(id)) {
 				about[id]++
 			}
+		}
+		isFix := strings.Contains(m.Header.Get("Subject"), "fixed")
+		if isFix && (!strings.Contains(m.Header.Get("In-Reply-To"), string(failed)) || !strings.Contains(m.text, string(failed))) {
+			t.Errorf("mail %v\n%s\nwant it to name %s and to reply to its mail", m.Header, m.text, failed)
 		}
 		if to := m.Header.Get("To"); !strings.Contains(to, "ann@corp.example") || !strings.Contains(to, "dev@corp.example") {
 			t.Errorf("mail to %s, want the author and the list", to)

@@ -41,8 +41,11 @@ func (t *task) isReady(now time.Time) bool {
 		return false
 	}
 	for _, s := range t.series {
+		if s.busy {
+			return false
+		}
 		first := slices.IndexFunc(s.tasks, func(other *task) bool { return other == t || !other.yields })
-		if s.busy || s.tasks[first] != t {
+		if s.tasks[first] != t {
 			return false
 		}
 	}

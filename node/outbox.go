@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -83,7 +84,12 @@ func (o outbox) Mark(ctx context.Context, m notify.Mark) error {
 	}
 	cmd := raftfsm.MarkNotice{Seq: m.Seq, State: m.State, Attempts: m.Attempts, DelayMillis: m.Delay.Milliseconds(), Error: m.Error}
 	if o.n.fsm.FeatureLevel() >= raftfsm.FeatureAccess { // below it only this leader knows who was told
-		cmd.Told = m.Told
+		cmd.Told = slices.Clone(m.Told)
+	}
+	if !o.HasRules() { // earlier versions don't know the prefix
+		for i, target := range cmd.Told {
+			cmd.Told[i] = strings.TrimPrefix(target, catalog.GivenUp)
+		}
 	}
 	if o.n.fsm.FeatureLevel() >= raftfsm.FeatureRecords {
 		cmd.Fixes = m.Fixes

@@ -3,7 +3,9 @@ package notify
 import (
 	"cmp"
 	"errors"
+	"iter"
 	"net/textproto"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,11 +41,11 @@ func (c channel) shared() channel { return channel{token: c.token} }
 // A channelState decides which notices may be sent on one channel now. While the receiver accepts notices,
 // several are sent at the same time. Otherwise one notice at a time tests whether the receiver works again.
 type channelState struct {
-	tasks        taskList
-	sending      int           // attempts that wait for the receiver
-	unrecorded   int           // attempts that are not recorded yet, which the next leader would repeat
+	tasks        []*task       // sorted by Seq
+	sending      int           // running attempts
 	works        bool          // the receiver accepted or refused the last notice; false at the start
 	failures     int           // number of failures since then
+	outageEnd    time.Time     // when it last worked again after failures
 	again        time.Time     // time of the next test
 	tried        uint64        // the notice of the last test
 	answered     bool          // the receiver answered this notice, so the next test uses another notice
@@ -64,23 +66,35 @@ func newChannelState(c channel, probeTimeout time.Duration) *channelState {
 	return t
 }
 
-// hasRoom reports whether another attempt may begin.
-func (t *channelState) hasRoom(now time.Time) bool {
-	return t.sending < t.width && t.unrecorded < maxUnrecorded && !now.Before(t.hold) && (t.works || !now.Before(t.again))
+func (t *channelState) add(added *task) {
+	at, _ := slices.BinarySearchFunc(t.tasks, added.seq, func(other *task, seq uint64) int { return cmp.Compare(other.seq, seq) })
+	t.tasks = slices.Insert(t.tasks, at, added)
 }
 
-// next returns the oldest task that is ready, or nil. Tests take turns, because the error may be about one message.
-func (t *channelState) next(now time.Time) (oldest *task) {
-	for _, candidate := range t.tasks {
-		if !candidate.isReady(now) {
-			continue
+func (t *channelState) remove(removed *task) {
+	at := slices.Index(t.tasks, removed)
+	t.tasks = slices.Delete(t.tasks, at, at+1)
+}
+
+// hasRoom reports whether another attempt may begin.
+func (t *channelState) hasRoom(now time.Time) bool {
+	return t.sending < t.width && !now.Before(t.hold) && (t.works || !now.Before(t.again))
+}
+
+// next returns the ready tasks of the oldest notice. Tests take turns, because the error may be about one message.
+func (t *channelState) next(ready iter.Seq[*task]) (tasks []*task) {
+	isItsTurn := func(other *task) bool { return t.works || !t.answered || other.seq > t.tried }
+	for candidate := range ready {
+		switch {
+		case len(tasks) == 0 || candidate.seq == tasks[0].seq:
+			tasks = append(tasks, candidate)
+		case isItsTurn(tasks[0]):
+			return tasks
+		case isItsTurn(candidate):
+			tasks = []*task{candidate}
 		}
-		if t.works || !t.answered || candidate.entry.seq > t.tried {
-			return candidate
-		}
-		oldest = cmp.Or(oldest, candidate)
 	}
-	return oldest
+	return tasks
 }
 
 func (t *channelState) begin(seq uint64, now time.Time) {
@@ -115,6 +129,9 @@ func (t *channelState) finished(seq uint64, err error, pause func(failures int, 
 	now := time.Now()
 	switch {
 	case !errors.Is(err, ErrDown):
+		if t.failures > 0 {
+			t.outageEnd = now
+		}
 		t.works, t.failures, t.again = true, 0, time.Time{}
 	case seq == t.tried || !now.Before(t.again): // otherwise it ran beside a test, whose result counts
 		t.works, t.failures, t.tried = false, t.failures+1, seq

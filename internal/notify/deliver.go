@@ -9,19 +9,19 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// An attempt sends one notice on one channel. Nothing changes it once it has started.
+// An attempt sends one notice on one channel.
 type attempt struct {
 	seq      uint64
 	channel  channel
 	targets  []string
 	progress progress
 
-	earlier   int    // number of attempts before this one
-	overtaken []bool // as task.overtaken returns it
-	followed  bool   // as task.isFollowed returns it
+	earlier       int    // number of attempts before this one
+	overtaken     []bool // for each series, whether the targets have a later message
+	followed      bool   // a later message about the same commit status is waiting
+	channelWorked bool   // the receiver has responded to the attempt before
 
-	tasks         []*task // only for the dispatcher
-	channelWorked bool
+	result
 }
 
 // A result is the outcome of an attempt.
@@ -30,6 +30,28 @@ type result struct {
 	later []Refusal // retry after a delay
 	lost  []Refusal // do not retry
 	err   error     // wraps ErrDown if the channel accepts nothing now
+}
+
+// handled returns the new entries for catalog.Notice.Told.
+func (r result) handled() []string {
+	told := slices.Clone(r.told)
+	for _, l := range r.lost {
+		told = append(told, catalog.GivenUp+l.To)
+	}
+	return told
+}
+
+func (r result) problem() string {
+	if r.err != nil {
+		return r.err.Error()
+	}
+	return list(slices.Concat(r.later, r.lost))
+}
+
+// mayConcernMessage reports whether the receiver seemed down for a reason that may be this message.
+func (r result) mayConcernMessage() bool {
+	answer := answerOf(r.err)
+	return r.err != nil && !errors.Is(r.err, errCatalog) && !answer.limited && answer.wait == 0
 }
 
 // errCatalog is the cause of attempts that have not reached the receiver.

@@ -270,3 +270,17 @@ func TestChangeDuringRequestLosesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectionsBackOff(t *testing.T) {
+	t.Parallel()
+	simulate(t, hook("chat", "https://chat.example"), always(reply{status: http.StatusInternalServerError}), func(w *world) {
+		w.good("example/app")
+		var seconds []int
+		for _, c := range w.pass(40 * time.Second) {
+			seconds = append(seconds, int(c.at.Seconds()))
+		}
+		if want := []int{1, 2, 4, 8, 16, 32}; !slices.Equal(seconds, want) {
+			t.Errorf("requests in the seconds %d, want %d", seconds, want)
+		}
+	})
+}

@@ -174,39 +174,28 @@ func lacksTold(n catalog.Notice) bool {
 	return n.State == catalog.NoticeSent && n.Attempts > 0 && len(n.Told) == 0
 }
 
-// A seriesKey identifies a receiver and a subject: an alarm, a commit status, or a product and branch.
-type seriesKey struct {
-	receiver        string
-	node            catalog.NodeID
-	alarm           catalog.AlarmCode
-	status          string
-	pipeline        pipeline
-	product, branch string
-}
-
-// seriesKeys returns the series of the message to a target, in the order of alarmsOf.
-func (j job) seriesKeys(target string) (keys []seriesKey) {
+// seriesOf returns the series of the message to a target, in the order of alarmsOf. An empty target has none.
+func (j job) seriesOf(target string) (all []series) {
 	receiver := target
 	if !strings.HasPrefix(target, ruleTarget(catalog.NotifyRule{})) {
 		receiver = strings.ToLower(plainAddress(target))
 	}
-	if isAboutAlarms(j.notice) {
+	about := func(subject ...string) series { return series(receiver + "\x00" + strings.Join(subject, "\x00")) }
+	at := slices.IndexFunc(j.settings.NotifyRules, func(r catalog.NotifyRule) bool { return ruleTarget(r) == target && r.SetsStatus() })
+	switch {
+	case target == "":
+		return nil
+	case isAboutAlarms(j.notice):
 		for _, a := range alarmsOf(j.notice) {
-			keys = append(keys, seriesKey{receiver: receiver, node: a.Node, alarm: a.Code})
+			all = append(all, about("alarm", string(a.Node), string(a.Code)))
 		}
-		return keys
+		return all
+	case at < 0:
+		return []series{about("verdict", j.pkg.Product, j.pkg.Labels[catalog.LabelBranch])}
+	case isGitLab(j.settings.NotifyRules[at]):
+		return []series{about("status", statusKey(j.settings.NotifyRules[at], j.pkg), fmt.Sprint(pipelinesOf(j.pkg)[0]))}
 	}
-	for _, r := range j.settings.NotifyRules {
-		if ruleTarget(r) != target || !r.SetsStatus() {
-			continue
-		}
-		key := seriesKey{receiver: receiver, status: statusKey(r, j.pkg)}
-		if isGitLab(r) {
-			key.pipeline = pipelinesOf(j.pkg)[0]
-		}
-		return []seriesKey{key}
-	}
-	return []seriesKey{{receiver: receiver, product: j.pkg.Product, branch: j.pkg.Labels[catalog.LabelBranch]}}
+	return []series{about("status", statusKey(j.settings.NotifyRules[at], j.pkg))}
 }
 
 func settingsRecipients(addrs []string) (to []recipient) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,73 +14,78 @@ import (
 	"symkeep/internal/sys/sleep"
 )
 
-// A progress is what a leader knows about a notice beyond the catalog, because it isn't recorded yet or the feature level is too low.
-// If it is lost, the next leader sends duplicates.
+// A progress is what a leader knows about a notice, but the catalog may be unable to store at its feature level.
 type progress struct {
 	told  []string // as in catalog.Notice
 	fixes *catalog.Fix
 }
 
-func (p progress) clone() progress { return progress{slices.Clone(p.told), p.fixes} }
-
 func (p progress) addTo(n catalog.Notice) catalog.Notice {
-	n.Told, n.Fixes = slices.Clone(n.Told), cmp.Or(n.Fixes, p.fixes)
-	for _, target := range p.told {
-		if !slices.Contains(n.Told, target) {
-			n.Told = append(n.Told, target)
-		}
-	}
+	n.Told, n.Fixes = slices.Concat(n.Told, p.told), cmp.Or(n.Fixes, p.fixes)
 	return n
 }
 
-// record stores the progress of a notice, and retries until this succeeds or ctx has ended. m has the attempts, delay and error.
-func (w *Worker) record(ctx context.Context, m Mark, p progress) {
+// A recorder lets the attempts of one notice take turns, because each mark replaces the one before. It passes on each channel's last error.
+type recorder chan map[channel]string
+
+func newRecorder() recorder {
+	r := make(recorder, 1)
+	r <- map[channel]string{}
+	return r
+}
+
+// record stores the result of an attempt, and retries until this succeeds or the term has ended.
+func (w *Worker) record(ctx context.Context, a *attempt, r recorder) {
+	if a.err != nil && ctx.Err() != nil { // the receiver has not caused the error
+		return
+	}
 	// The next leader sends a message again if this leader does not record its delivery.
 	markCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(markFor, cancel) })()
+	problems := <-r
+	defer func() { r <- problems }()
+	if problems[a.channel] = a.problem(); problems[a.channel] == "" {
+		delete(problems, a.channel)
+	}
 	for delay := w.cfg.FirstDelay; ; delay = min(2*delay, w.cfg.MaxPause) {
-		err := w.mark(markCtx, m, p)
-		if err == nil || markCtx.Err() != nil || errors.Is(err, catalog.ErrNotFound) {
+		err := w.mark(markCtx, a, strings.Join(slices.Sorted(maps.Values(problems)), "; "))
+		if err == nil || markCtx.Err() != nil {
 			return
 		}
-		w.Log.Warn("cannot record the outcome of a notification, will retry", "seq", m.Seq, "err", err)
-		if !sleep.For(markCtx, delay) {
-			return
-		}
+		w.Log.Warn("cannot record the outcome of a notification, will retry", "seq", a.seq, "err", err)
+		sleep.For(markCtx, delay)
 	}
 }
 
 // mark is the only place that decides whether a notice is done. It compares the deliveries with the current receivers.
-func (w *Worker) mark(ctx context.Context, m Mark, p progress) error {
-	n, err := w.Outbox.Notice(m.Seq)
+func (w *Worker) mark(ctx context.Context, a *attempt, problems string) error {
+	n, err := w.Outbox.Notice(a.seq)
 	if err != nil || n.State != catalog.NoticePending {
 		return err
 	}
-	j, err := w.plan(ctx, p.addTo(n))
-	m.Told, m.Fixes, m.Attempts = j.notice.Told, j.notice.Fixes, max(m.Attempts, n.Attempts)
-	givenUp := slices.ContainsFunc(m.Told, isGivenUp)
-	switch {
+	n = a.progress.addTo(n)
+	n.Told = slices.Compact(slices.Sorted(slices.Values(append(n.Told, a.handled()...))))
+	m := Mark{Seq: n.Seq, State: catalog.NoticePending, Attempts: n.Attempts, Error: problems, Told: n.Told, Fixes: n.Fixes}
+	if len(a.handled())+len(a.later) > 0 {
+		m.Attempts = max(n.Attempts, a.earlier+1)
+	}
+	j, err := w.plan(ctx, n)
+	switch owed := j.owed(); {
 	case errors.Is(err, catalog.ErrNotFound):
-		m.State, m.Error = catalog.NoticeDropped, joinErrors([]string{err.Error()})
+		m.State, m.Error = catalog.NoticeDropped, err.Error()
 		w.Log.Error("giving up on a notification", "seq", n.Seq, "package", n.Package, "err", err)
 	case err != nil:
 		return err
-	case len(j.owed()) > 0:
-		m.State = catalog.NoticePending
-	case givenUp:
-		m.State = catalog.NoticeDropped
+	case len(owed) == 1 && owed[0].channel == a.channel: // the next leader has to wait for a rate limit, too
+		m.Delay = answerOf(a.err).wait
+	case len(owed) > 0:
+	case slices.ContainsFunc(n.Told, isGivenUp):
+		m.State, m.Error = catalog.NoticeDropped, cmp.Or(problems, n.Error)
 	default:
 		m.State, m.Error = catalog.NoticeSent, ""
 	}
-	if givenUp {
-		m.Error = cmp.Or(m.Error, n.Error)
-	}
-	if !w.Outbox.HasRules() { // earlier versions don't know the prefix
-		for i, target := range m.Told {
-			m.Told[i] = strings.TrimPrefix(target, catalog.GivenUp)
-		}
-	}
+	m.Error = render.Clip(m.Error, maxErrorText)
 	return w.Outbox.Mark(ctx, m)
 }
 
@@ -89,8 +95,3 @@ func isHandled(told []string, target string) bool {
 }
 
 func isGivenUp(target string) bool { return strings.HasPrefix(target, catalog.GivenUp) }
-
-// joinErrors returns the value for Mark.Error. The texts must be sorted.
-func joinErrors(texts []string) string {
-	return render.Clip(strings.Join(slices.Compact(texts), "; "), maxErrorText)
-}

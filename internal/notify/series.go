@@ -1,7 +1,7 @@
 package notify
 
 import (
-	"cmp"
+	"iter"
 	"slices"
 	"time"
 )
@@ -12,105 +12,50 @@ import (
 // maxHold is how long a rejected message holds back its series. It leaves a minute of the promised hour for the last attempt.
 const maxHold = 59 * time.Minute
 
-// A series is the messages to one receiver about one subject.
-type series struct {
-	tasks         taskList
-	busy          bool      // one of the tasks is running
-	newest        uint64    // Seq of the newest message that the receiver got
-	rejectedSince time.Time // of the first rejection since the receiver last accepted a message
-}
+// A series identifies the messages to one receiver about one alarm, one commit status, or one product and branch.
+type series string
 
 // A task is one message to one receiver.
 type task struct {
 	destination
-	entry   *entry
-	series  []*series // several if alarms have cleared together
-	running bool      // it is being sent, or its result is being recorded
+	seq     uint64
+	series  []series // several if alarms have cleared together
+	running bool     // it is being sent, or its result is being recorded
 
-	queued        time.Time
-	notBefore     time.Time
-	attempts      int // that the receiver has accepted or rejected
-	failures      int // attempts that found the receiver down although it had accepted the message before
-	rejectedSince time.Time
-	yields        bool // it was still rejected after maxHold, so later messages may overtake it
+	queued    time.Time
+	notBefore time.Time
+	attempts  int // that the receiver has accepted or rejected
+	failures  int // attempts that found the receiver down although it had accepted the message before
+
+	holdsUntil time.Time // zero until it is rejected
+	yields     bool      // it was still rejected then, so later messages may overtake it
 }
 
-// isReady reports whether the task is due, and is next in each of its series.
-func (t *task) isReady(now time.Time) bool {
-	if t.running || now.Before(t.notBefore) {
-		return false
-	}
-	for _, s := range t.series {
-		if s.busy {
-			return false
+// readyTasks returns the tasks that are due and next in each of their series. tasks is sorted by Seq, and busy has the series of
+// running tasks.
+func readyTasks(tasks []*task, busy map[series]bool, now time.Time) iter.Seq[*task] {
+	return func(yield func(*task) bool) {
+		held := map[series]bool{}
+		for _, t := range tasks {
+			waits := slices.ContainsFunc(t.series, func(s series) bool { return held[s] || busy[s] })
+			if !waits && !t.running && !now.Before(t.notBefore) && !yield(t) {
+				return
+			}
+			for _, s := range t.series {
+				held[s] = held[s] || !t.yields
+			}
 		}
-		first := slices.IndexFunc(s.tasks, func(other *task) bool { return other == t || !other.yields })
-		if s.tasks[first] != t {
-			return false
-		}
-	}
-	return true
-}
-
-// overtaken reports for each series whether the receiver already has a later message.
-func (t *task) overtaken() (each []bool) {
-	for _, s := range t.series {
-		each = append(each, s.newest > t.entry.seq)
-	}
-	return each
-}
-
-// isFollowed reports whether a later message of the same series is waiting.
-func (t *task) isFollowed() bool {
-	return slices.ContainsFunc(t.series, func(s *series) bool { return s.tasks[len(s.tasks)-1] != t })
-}
-
-func (t *task) start() {
-	t.running = true
-	for _, s := range t.series {
-		s.busy = true
 	}
 }
 
-func (t *task) release() {
-	t.running = false
-	for _, s := range t.series {
-		s.busy = false
+// reject schedules the next attempt. The hold counts from the event, so that it ends despite retries and new leaders, and so that
+// the holds of several messages don't add up. But the receiver's last outage doesn't count.
+func (t *task) reject(now time.Time, delay time.Duration, outageEnd time.Time) {
+	if t.holdsUntil.IsZero() {
+		t.holdsUntil = slices.MaxFunc([]time.Time{t.queued, outageEnd}, time.Time.Compare).Add(maxHold)
 	}
-}
-
-func (t *task) accept() {
-	for _, s := range t.series {
-		s.rejectedSince = time.Time{}
-	}
-}
-
-// reject schedules the next attempt. Messages that are rejected one after the other share one period of maxHold, so that the
-// delays don't add up.
-func (t *task) reject(now time.Time, delay time.Duration) {
-	for _, s := range t.series {
-		s.rejectedSince = cmp.Or(s.rejectedSince, t.rejectedSince, now)
-		t.rejectedSince = cmp.Or(t.rejectedSince, s.rejectedSince)
-	}
-	if t.rejectedSince.Before(t.queued) {
-		t.rejectedSince = t.queued
-	}
-	left := t.rejectedSince.Add(maxHold).Sub(now)
-	if t.yields = left <= 0; !t.yields {
-		delay = min(delay, left)
+	if t.yields = !now.Before(t.holdsUntil); !t.yields {
+		delay = min(delay, t.holdsUntil.Sub(now))
 	}
 	t.notBefore = now.Add(delay)
-}
-
-// A taskList is sorted by Seq.
-type taskList []*task
-
-func (l *taskList) add(t *task) {
-	at, _ := slices.BinarySearchFunc(*l, t.entry.seq, func(other *task, seq uint64) int { return cmp.Compare(other.entry.seq, seq) })
-	*l = slices.Insert(*l, at, t)
-}
-
-func (l *taskList) remove(t *task) {
-	at := slices.Index(*l, t)
-	*l = slices.Delete(*l, at, at+1)
 }

@@ -60,7 +60,7 @@ type Mark struct {
 	Seq      uint64
 	State    catalog.NoticeState
 	Attempts int           // including this one
-	Delay    time.Duration // while pending: not due again before it has passed
+	Delay    time.Duration // of a rate limit: the next leader waits for it
 	Error    string        // of this attempt; empty when sent
 	Told     []string      // as in catalog.Notice
 	Fixes    *catalog.Fix  // likewise
@@ -105,14 +105,13 @@ func (c Config) Validate() error {
 }
 
 const (
-	batch         = 256 // notices read at once
-	filesPage     = 500 // files read at once
-	maxErrorText  = 1000
-	parallel      = 4               // notices for the mail relay or one webhook at the same time
-	maxUnrecorded = 32              // attempts on one channel that a change of the leader may repeat
-	perToken      = 32              // requests with one token at the same time; GitHub allows 100
-	lockout       = 10              // longer pauses, where the relay refuses us
-	markFor       = 2 * time.Second // after the end of leadership
+	batch        = 256 // notices read at once
+	filesPage    = 500 // files read at once
+	maxErrorText = 1000
+	parallel     = 4               // notices for the mail relay or one webhook at the same time
+	perToken     = 32              // requests with one token at the same time; GitHub allows 100
+	lockout      = 10              // longer pauses, where the relay refuses us
+	markFor      = 2 * time.Second // after the end of leadership
 )
 
 // A Worker sends what the outbox owes.
@@ -156,8 +155,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			continue
-		case done := <-d.ended:
-			done()
+		case a := <-d.ended:
+			d.running--
+			d.finish(ctx, a)
 		case <-look.C:
 			d.prune()
 		}
@@ -165,9 +165,8 @@ func (w *Worker) Run(ctx context.Context) error {
 			quiet.Warn("cannot read the notification queue, will retry", "err", err)
 		}
 	}
-	for d.running > 0 {
-		done := <-d.ended
-		done()
+	for range d.running {
+		<-d.ended
 	}
 	return nil
 }

@@ -300,13 +300,6 @@ func TestWorkerRetries(t *testing.T) {
 	o := newOutbox(1)
 	start(t, o, relay(t, s, "smtp://%s", ""), nil)
 	o.settle(t)
-	var delays []time.Duration
-	for _, m := range o.marks {
-		delays = append(delays, m.Delay)
-	}
-	if got, want := fmt.Sprint(delays), "[1ms 2ms 4ms 0s]"; got != want {
-		t.Errorf("delays = %s, want %s", got, want)
-	}
 	if n := o.notices[0]; n.State != catalog.NoticeSent || n.Attempts != 4 {
 		t.Errorf("notice = %+v, want sent at the fourth attempt", n)
 	}

@@ -224,6 +224,7 @@ func (r *notifyRecord) checkOrder(t *testing.T, receiver string, got []arrival) 
 		later := newest[e.series]
 		isLate, isMarked := r.position(later.id) > r.position(a.id), strings.Contains(a.title, "outdated")
 		isRepeated := slices.ContainsFunc(got[i:], func(b arrival) bool { return b.id == later.id && b.accepted() })
+		mayBeUnconfirmed := !isPermanent && later.fault == receiverSlow // and its rule was removed before the repetition
 		switch {
 		case !isLate && isMarked:
 			t.Errorf("out of order: %s got message %s as outdated, but has no later one", receiver, a.id)
@@ -231,7 +232,7 @@ func (r *notifyRecord) checkOrder(t *testing.T, receiver string, got []arrival) 
 			newest[e.series] = a
 		case isPermanent && !mayBeOvertaken(e, later, got):
 			t.Errorf("out of order: %s got message %s after %s, although it had not given up or waited an hour", receiver, a.id, later.id)
-		case (!isMarked || e.push == nil) && !isRepeated:
+		case (!isMarked || e.push == nil) && !isRepeated && !mayBeUnconfirmed:
 			t.Errorf("out of order: %s got message %s after %s, as if it were current", receiver, a.id, later.id)
 		}
 	}

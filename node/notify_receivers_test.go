@@ -191,6 +191,7 @@ func (r *receivers) serveMail(t *testing.T, conn net.Conn) {
 				return
 			}
 			a := parseMail(t, string(data))
+			a.fault = fault
 			for _, a.receiver = range to {
 				r.arrive(a)
 			}

@@ -15,7 +15,8 @@ const (
 	targetApplication target = iota
 	targetBareMetal          // any ELF file that may be firmware
 	targetStabs              // the same, from a compiler that writes stabs
-	targetKernel             // vmlinux, a module or a boot image
+	targetKernel             // vmlinux or a module
+	targetBootImage          // a kernel as the boot loader reads it, such as vmlinuz
 	targetUEFI               // without a PDB
 )
 
@@ -23,6 +24,8 @@ func elfTarget(f *elf.File) target {
 	switch {
 	case f.LinuxKernel():
 		return targetKernel
+	case f.LinuxBootImage():
+		return targetBootImage
 	case f.Hosted():
 		return targetApplication
 	case f.Stabs():
@@ -34,7 +37,7 @@ func elfTarget(f *elf.File) target {
 func peTarget(f *pe.File, refs []Ref) target {
 	switch {
 	case f.LinuxKernel():
-		return targetKernel
+		return targetBootImage
 	case f.UEFI() && len(refs) == 0 && !f.HasDWARF():
 		return targetUEFI
 	}
@@ -58,6 +61,7 @@ const linkerScriptAdvice = "; for firmware, first add `.note.gnu.build-id : { KE
 const (
 	kernelLinesAdvice = "Enable CONFIG_DEBUG_INFO in the kernel configuration, and push vmlinux and the modules before they are stripped"
 	kernelSplitAdvice = "Disable CONFIG_DEBUG_INFO_SPLIT in the kernel configuration"
+	bootImageAdvice   = "Skip the boot image with `--exclude`, and push vmlinux, which debuggers use instead"
 	stabsAdvice       = "Compile with -gdwarf-4, because this compiler's -g writes the obsolete stabs format, and push the unstripped binary"
 	uefiAdvice        = "If it was converted from an ELF file, as with gnu-efi, push that file and skip this one with `--exclude '*.efi'`"
 	uefiLinesAdvice   = uefiAdvice + "; otherwise link with /DEBUG, and push the PDB"
@@ -73,8 +77,13 @@ var targetAdvice = map[target]map[string]string{
 		"ELF-DWO":     kernelSplitAdvice,
 		"ELF-DWP":     kernelSplitAdvice,
 		"ELF-LTO":     "Compile without -ffat-lto-objects, and don't strip a signed module, because that removes its signature",
-		"PE-TS0":      "Skip the boot image with `--exclude`, because debuggers use vmlinux instead",
 		CodePrivate:   "Exclude the file, or install the modules with INSTALL_MOD_STRIP=1, which strips them before they are signed",
+	},
+	targetBootImage: {
+		"ELF-NOID":    bootImageAdvice,
+		"ELF-NODEBUG": bootImageAdvice,
+		"PE-TS0":      bootImageAdvice,
+		CodeNoLines:   bootImageAdvice,
 	},
 	targetStabs: {
 		"ELF-NOLINES": stabsAdvice,

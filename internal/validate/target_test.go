@@ -37,6 +37,7 @@ func TestAdviceFitsTarget(t *testing.T) {
 		{"application", buildELF(2, elfText, needed), "ELF-NOID", "--build-id", script},
 		{"drv.ko", buildELF(1, elfText, modinfo), "ELF-NOID", "Kbuild", "-Wl"},
 		{"drv.ko", buildELF(1, elfText, modinfo, id), "GEN-NOLINES", "CONFIG_DEBUG_INFO", "with -g"},
+		{"vmlinuz", buildELF(2, elfText, elfSection{".appended_dtb", 8, 2, nil}), "ELF-NOID", "push vmlinux", "-Wl"},
 		{"avr", buildELF(2, elfText, id, elfSection{".stab", 1, 0, []byte("x")}), "GEN-NOLINES", "-gdwarf-4", "with -g,"},
 		{"boot.efi", image(""), "GEN-NOLINES", "--exclude '*.efi'", "MinGW"},
 		{"boot.efi", image(""), "PE-TS0", "--exclude '*.efi'", "MinGW"},
@@ -130,4 +131,23 @@ func textOffset(t *testing.T, content []byte) uint64 {
 		t.Fatal(err)
 	}
 	return f.Section(".text").Offset
+}
+
+// `strip -g` leaves a kernel or firmware with neither file names nor call frames, like a program that is written in assembler.
+func TestStrippedDeviceCodeLacksLines(t *testing.T) {
+	function := make([]byte, 48)
+	function[24+4], function[24+6] = 2, 1 // STT_FUNC, in section 1
+	symtab, id := elfSection{".symtab", 2, 0, function}, elfNote("GNU\x00", 3, strings.Repeat("i", 20))
+	for name, tt := range map[string]struct {
+		content []byte
+		want    catalog.Verdict
+	}{
+		"drv.ko":    {buildELF(1, elfText, symtab, id, elfSection{".modinfo", 1, 2, []byte("x")}), catalog.Failed},
+		"firmware":  {buildELF(2, elfText, symtab, id, elfSection{".comment", 1, 0, []byte("GCC: 12")}), catalog.Failed},
+		"assembler": {buildELF(2, elfText, symtab, id, elfSection{".comment", 1, 0, []byte("Linker: LLD")}), catalog.Good},
+	} {
+		if got := judgeUnder(t, catalog.Policy{Deny: []string{validate.CodeNoLines}}, file(name, tt.content)); got.Verdict != tt.want {
+			t.Errorf("%s: verdict with --require lines = %s, want %s", name, got.Verdict, tt.want)
+		}
+	}
 }

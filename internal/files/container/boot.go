@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"symkeep/internal/symfile"
+	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/pe"
 )
 
 // This file recognizes the images that devices boot from. They contain a kernel or programs whose build IDs cannot be read.
 
-const linuxKernel = "a Linux kernel image"
+const linuxKernel = "a Linux kernel image, or another boot image in that format"
 
 // kernelSignatures identify a kernel that has no PE header. Sources: Linux, the boot protocols in Documentation/arch (x86, arm, arm64,
 // riscv), and arch/s390/boot/head.S.
@@ -29,6 +30,8 @@ func (w *walk) bootImageKind() string {
 	switch {
 	case w.format == symfile.PE:
 		return w.efiKernelKind()
+	case w.format == symfile.ELF:
+		return w.elfKernelKind()
 	case isProgram(w.format):
 		return ""
 	case slices.ContainsFunc(kernelSignatures, func(s signature) bool { return w.has(s.at, s.magic) }):
@@ -45,6 +48,13 @@ func (w *walk) bootImageKind() string {
 func (w *walk) efiKernelKind() string {
 	f, err := pe.Open(w.in, w.size)
 	if err == nil && (f.LinuxKernel() || f.UEFI() && f.Section(".linux") != nil) {
+		return linuxKernel
+	}
+	return ""
+}
+
+func (w *walk) elfKernelKind() string {
+	if f, err := elf.Parse(w.in, w.size); err == nil && f.LinuxBootImage() {
 		return linuxKernel
 	}
 	return ""

@@ -3,6 +3,7 @@ package elf
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 
 	"symkeep/internal/symfile/dwarf"
@@ -108,7 +109,20 @@ type symbolScan struct {
 // compiled judges by the names of source files. Where no name tells, as after link-time
 // optimization, call frames do: compilers write them, and assembler sources rarely have any.
 func (s *symbolScan) compiled() bool {
-	return s.own && (s.source || !s.assembly && s.file.hasFrames())
+	return s.own && (s.source || !s.assembly && (s.file.hasFrames() || s.file.compiledWithoutFrames()))
+}
+
+// compiledWithoutFrames recognizes kernels and firmware, whose call frames and file names `strip -g` removes with the debug info.
+func (f *File) compiledWithoutFrames() bool {
+	if f.LinuxKernel() {
+		return true
+	}
+	comment := f.content(".comment")
+	if comment == nil || f.Type != TypeExec || f.Hosted() {
+		return false
+	}
+	text, _ := io.ReadAll(io.LimitReader(f.Raw(comment), 4<<10)) // the caller reports errors of the reader
+	return bytes.Contains(text, []byte("GCC: ")) || bytes.Contains(text, []byte("clang version"))
 }
 
 // hasFrames reports whether the file describes how to unwind a function.

@@ -23,6 +23,12 @@ func (f *File) LinuxKernel() bool {
 	return f.KernelModule() || f.Section("__param") != nil && f.Section("__modver") != nil
 }
 
+// LinuxBootImage reports whether the file is a compressed kernel with the code that unpacks it, as on MIPS and PowerPC.
+// Source: Linux, arch/mips/boot/compressed/ld.script and arch/powerpc/boot/zImage.lds.S.
+func (f *File) LinuxBootImage() bool {
+	return !f.LinuxKernel() && (f.Section(".appended_dtb") != nil || f.Section(".kernel:vmlinux.strip") != nil)
+}
+
 // Stabs reports whether the file has debug information in the stabs format, which preceded DWARF.
 func (f *File) Stabs() bool { return f.content(".stab") != nil }
 

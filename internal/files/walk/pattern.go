@@ -79,7 +79,7 @@ func (w *walker) follows(l link, e fs.DirEntry) (target string, ok bool) {
 	if w.only == nil || !localpath.IsLink(e.Type()) || strings.Count(l.rel, "/") >= w.only.depth() {
 		return "", false
 	}
-	inImage, err := imageTarget(l.real, l.top)
+	inImage, err := w.images.target(l.real, l.top)
 	if err != nil {
 		return "", false
 	}

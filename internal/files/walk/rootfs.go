@@ -30,24 +30,27 @@ const (
 )
 
 // systemDirs are the top-level directories that belong to an operating system rather than to a build.
-var systemDirs = []string{"bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "proc", "run", "sbin", "sys", "usr", "var"}
+var systemDirs = []string{"bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "proc", "run", "sbin", "sys", "usr"}
 
 // storeMarks occur in the paths of the stores to which Nix, Guix and Bazel link their outputs.
 var storeMarks = []string{"/nix/store/", "/gnu/store/", "/execroot/", "/_bazel_"}
 
-// imageTarget returns the canonical path to which a link leads inside its image. It returns "" if the link has its usual meaning on
+// An imageFinder remembers the kind of each directory that it has inspected. The zero value is ready for use.
+type imageFinder struct{ kinds map[string]imageKind }
+
+// target returns the canonical path to which a link leads inside its image. It returns "" if the link has its usual meaning on
 // this machine. link is canonical except for its last element, and top is the canonical directory that the user has named.
-func imageTarget(link, top string) (string, error) {
-	root, kind := findImage(link, top)
+func (f *imageFinder) target(link, top string) (string, error) {
+	root, kind := f.find(link, top)
 	onHost, _ := localpath.Real(link)
 	inImage, err := resolveBelow(root, link, kind)
 	isInStore := slices.ContainsFunc(storeMarks, func(mark string) bool { return strings.Contains(filepath.ToSlash(onHost), mark) })
 	switch {
 	case err == nil && inImage != onHost:
 		return inImage, nil
-	case err == nil, kind == noImage, isInStore, onHost != "" && firstElement(root, onHost) != "":
+	case !errors.Is(err, errNotInImage): // this machine finds the same file, or the same error
 		return "", nil
-	case !errors.Is(err, errNotInImage): // the same error occurs on this machine
+	case kind == noImage, isInStore, firstElement(root, onHost) != "":
 		return "", nil
 	case kind == partialImage && !slices.Contains(systemDirs, firstElement(root, inImage)): // a link to the build directory
 		return "", nil
@@ -55,21 +58,33 @@ func imageTarget(link, top string) (string, error) {
 	return "", errNotInImage
 }
 
-// findImage returns the nearest directory above a link that resembles the root of a device, or else top.
-func findImage(link, top string) (string, imageKind) {
+// find returns the nearest directory above a link that resembles the root of a device, or else top.
+func (f *imageFinder) find(link, top string) (string, imageKind) {
 	for dir := filepath.Dir(link); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		isAboveTop := firstElement(dir, top) != ""
 		if isAboveTop && !slices.Contains(systemDirs, firstElement(dir, link)) { // such as a project in a home directory that has usr
 			continue
 		}
-		if kind := imageKindOf(dir); kind != noImage {
+		if kind := f.kindOf(dir); kind != noImage {
 			return dir, kind
 		}
 	}
 	return top, noImage
 }
 
-func imageKindOf(dir string) imageKind {
+func (f *imageFinder) kindOf(dir string) imageKind {
+	if f.kinds == nil {
+		f.kinds = map[string]imageKind{}
+	}
+	kind, known := f.kinds[dir]
+	if !known {
+		kind = inspectDir(dir)
+		f.kinds[dir] = kind
+	}
+	return kind
+}
+
+func inspectDir(dir string) imageKind {
 	has := func(name string) bool {
 		_, err := os.Lstat(filepath.Join(dir, name))
 		return err == nil

@@ -42,12 +42,13 @@ type link struct {
 // A walker collects files below PATH arguments. A directory is read in the order
 // of names. A symbolic link to a file counts as the file, once; one to a directory
 // is not followed, so that there are no loops and no way out of a build tree. Links in a root
-// file system stay inside it: see imageTarget.
+// file system stay inside it: see rootfs.go.
 type walker struct {
 	skipped func(path, why string)
 	failed  func(path string, err error) // nil if a folder that cannot be read ends the walk
 	exclude *Exclusion
 	only    *glob // of the PATH that is read now; nil if it has no wildcards
+	images  imageFinder
 	files   []File
 	top     string          // canonical path of the PATH that is read now
 	links   []link          // to be resolved once all real files are known
@@ -105,7 +106,7 @@ func (w *walker) argument(arg string) error {
 	if strings.TrimSpace(arg) == "" {
 		return fmt.Errorf("PATH is empty, expected a file or directory: %w", ErrUsage)
 	}
-	local, err := followArgument(arg)
+	local, err := w.followArgument(arg)
 	if err != nil {
 		return fmt.Errorf("%s is %v: pass its directory, or the file that you mean: %w", arg, err, ErrUsage)
 	}
@@ -141,7 +142,7 @@ func (w *walker) argument(arg string) error {
 }
 
 // followArgument returns the path by which to open an argument, which may be a link in a root file system.
-func followArgument(arg string) (string, error) {
+func (w *walker) followArgument(arg string) (string, error) {
 	dir, name := filepath.Split(strings.TrimRight(arg, "/"))
 	info, err := os.Lstat(dir + name)
 	if err != nil || !localpath.IsLink(info.Mode()) {
@@ -150,7 +151,7 @@ func followArgument(arg string) (string, error) {
 	if dir, err = localpath.Real(dir + "."); err != nil {
 		return arg, nil
 	}
-	target, err := imageTarget(filepath.Join(dir, name), dir)
+	target, err := w.images.target(filepath.Join(dir, name), dir)
 	return cmp.Or(target, arg), err
 }
 
@@ -217,7 +218,7 @@ var ErrLinkedFolder = errors.New("a symbolic link to a directory: pass the direc
 // over, as is one that leads nowhere, unless its name says that a symbol file is missing.
 func (w *walker) link(l link) error {
 	f := l.File
-	inImage, err := imageTarget(l.real, l.top)
+	inImage, err := w.images.target(l.real, l.top)
 	if err != nil {
 		w.skipped(f.rel, err.Error())
 		return nil

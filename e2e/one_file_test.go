@@ -97,7 +97,7 @@ func followFsck(t *testing.T, dir string) {
 	if out, err := shell.CombinedOutput(); err != nil || !bytes.Contains(bytes.ToLower(out), []byte("lost")) {
 		t.Fatalf("%s: %v: %s, want success and what was lost", advice[1], err, out)
 	}
-	mustRun(t, 0, "clean", "fsck", "--data-dir", dir)
+	mustRun(t, 0, "", "fsck", "--data-dir", dir)
 }
 
 func copyDataDir(t *testing.T, from, to string) {
@@ -136,9 +136,9 @@ func TestRepairAsRoot(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(n.dir, step.removed)); err != nil {
 			t.Fatal(err)
 		}
-		advice := mustRun(t, 1, "symkeep "+step.command+" --data-dir "+n.dir, "fsck", "--data-dir", n.dir)
-		if !strings.Contains(advice.stdout, " -u nobody ") {
-			t.Errorf("fsck printed %s, want the user", advice.stdout)
+		advice := mustRun(t, 1, "", "fsck", "--data-dir", n.dir)
+		if !strings.Contains(advice.stdout, " -u nobody ") || !strings.Contains(advice.stdout, "symkeep "+step.command+" --data-dir "+n.dir) {
+			t.Errorf("fsck printed %s, want the command with the user and the directory", advice.stdout)
 		}
 		mustRun(t, 0, "", append(strings.Fields(step.command), "--data-dir", n.dir)...)
 		filepath.Walk(n.dir, func(path string, info fs.FileInfo, err error) error {

@@ -38,6 +38,9 @@ var operations = []operation{
 	{name: "backup", run: saveBackup, sampled: true},
 	{name: "restore", run: restoreBackup, sampled: true},
 	{name: "restore-from-bucket", run: restoreFromBucket},
+	{name: "repair-catalog", run: repairFile("fsm.db", "fsck", "--repair")},
+	{name: "repair-snapshot", run: repairFile("raft/snapshots/*/state.bin", "fsck", "--repair")},
+	{name: "repair-log", run: repairFile("raft/raft.db", "cluster", "recover", "--yes")},
 }
 
 // startWithPackage starts a node, and pushes a package that must survive whatever follows.

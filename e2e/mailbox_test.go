@@ -138,7 +138,8 @@ func (b *mailbox) await(t *testing.T, r api.Result, cluster catalog.ClusterID) m
 	eventually(t, "mail about "+string(r.Package), func() error {
 		found = nil
 		for _, m := range b.messages(t) {
-			if strings.Contains(m.text, string(r.Package)) {
+			isItsFix := strings.Contains(m.Header.Get("In-Reply-To"), string(r.Package))
+			if strings.Contains(m.text, string(r.Package)) && !isItsFix {
 				found = append(found, m)
 			}
 		}

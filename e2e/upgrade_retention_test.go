@@ -88,3 +88,72 @@ func TestRollingUpgradeOfRetention(t *testing.T) {
 	sh.want(2, old+` retention set "version=*nightly last=1"`, "is unknown")
 	sh.want(0, old+" retention set --pin-tags 'v*'", "1. product=game version=*nightly last=1")
 }
+
+// TestRollingUpgradeKeepsProtectedPackages pushes awkward releases with the older build. Whatever its retention keeps must be kept
+// after the upgrade, and after the raise.
+func TestRollingUpgradeKeepsProtectedPackages(t *testing.T) {
+	tooltest.Need(t, "gcc")
+	tooltest.Need(t, "git")
+	c := &cluster{t: t, dir: diskDir(t)}
+	n := c.add("n1")
+	n.bin = os.Getenv("SYMKEEP_OLD_BIN")
+	n.start()
+	c.waitHealthy(1)
+	if c.feature() < raftfsm.FeaturePins {
+		t.Skip("the older build must know pinned releases")
+	}
+	sh := buildShell{t, t.TempDir(), n.url()}
+	sh.want(0, `BIN=`+n.bin+`
+		commit() { git -c user.name=dev -c user.email=dev@example.org commit -q --allow-empty -m change; }
+		rebuild() { # product, build, flags
+			product=$1 build=$2; shift 2
+			echo "int n = $build; char *name = \"$product\"; int f(void) { return n; }" | gcc -g -shared -fPIC -Wl,--build-id -xc - -o $product.so
+			symkeep push --product $product --version 1.0 "$@" $product.so
+		}
+		git init -q
+		for n in 1 2 3 4; do
+			commit
+			tag=; [ $n != 3 ] || tag=v1.0
+			build engine $n
+			rebuild game $n --label tag=$tag --label commit=$n$n$n$n$n$n$n
+			symkeep release check game 1.0 game.so engine-$n.so
+			rebuild shop $n --label tag=$tag
+		done
+		commit; cp engine-1.so copy.so; rebuild shop 5 copy.so
+		build engine 5; build game 2.0; build shop 2.0`)
+
+	deletions := func() map[catalog.PackageID]bool {
+		var preview api.RetentionPreview
+		if err := json.Unmarshal([]byte(mustRun(t, 0, "", "retention", "preview", "--json", "--server", n.url(), "last=1").stdout), &preview); err != nil {
+			t.Fatal(err)
+		}
+		deleted := map[catalog.PackageID]bool{}
+		for _, d := range preview.Listed {
+			if d.Delete {
+				deleted[d.Package] = true
+			}
+		}
+		return deleted
+	}
+	before := deletions()
+	n.stop()
+	n.bin = bin
+	n.start()
+	c.waitHealthy(1)
+	for {
+		after := deletions()
+		for id := range after {
+			if !before[id] {
+				t.Errorf("at level %d, retention deletes package %s, which the older build kept", c.feature(), id)
+			}
+		}
+		if len(after) == 0 {
+			t.Errorf("at level %d, retention deletes nothing", c.feature())
+		}
+		sh.want(0, "symkeep package purge --product shop --version 1.0 --yes || true; symkeep package list --product shop --state purged", "!1.0")
+		if c.feature() == raftfsm.MaxFeature {
+			break
+		}
+		sh.want(0, "symkeep cluster feature raise")
+	}
+}

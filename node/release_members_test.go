@@ -21,7 +21,7 @@ type deskTeam struct {
 	stripped []byte // a template without line information
 	commits  int
 	releases []*deskRelease
-	others   []deskBuild // good builds of main that no release ships, the oldest first
+	others   []deskBuild // good builds of main that a commit label leaves out of their release, the oldest first
 }
 
 type deskRelease struct {
@@ -150,19 +150,26 @@ func (d *deskTeam) buildMain(r *deskRelease) {
 		job := d.push(r, commit, name, []deskJobState{jobGood, jobGood, jobFailed, jobWithoutLines}[d.rnd.IntN(4)], labels)
 		if job.state != jobFailed {
 			shipped = append(shipped, job.binary)
+		}
+		if job.state != jobFailed && !r.inferred {
 			d.others = append(d.others, deskBuild{job.id, d.week})
 		}
 	}
 	if len(shipped) == 1 {
 		return
 	}
-	before, err := d.fsm.Dependencies("desk", r.version)
+	before := d.countDependencies(r)
+	_, err := d.c.RecordDependencies(d.t.Context(), deskRequest(r.version, shipped))
 	d.check(err)
-	_, err = d.c.RecordDependencies(d.t.Context(), deskRequest(r.version, shipped))
-	d.check(err)
-	if now, _ := d.fsm.Dependencies("desk", r.version); len(now) != len(before) {
-		d.violate(othersAddNothing, "desk %s has %d dependencies instead of %d", r.version, len(now), len(before))
+	if now := d.countDependencies(r); now != before && !r.inferred {
+		d.violate(othersAddNothing, "desk %s has %d dependencies instead of %d", r.version, now, before)
 	}
+}
+
+func (d *deskTeam) countDependencies(r *deskRelease) int {
+	listed, err := d.c.Dependencies(d.t.Context(), api.DependenciesRequest{Product: "desk", Version: r.version})
+	d.check(err)
+	return len(listed.Dependencies)
 }
 
 // maintain changes the status of a release in one of the permitted ways.

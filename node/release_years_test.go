@@ -41,18 +41,23 @@ const (
 
 	completeIsServed = "a complete release can be debugged"
 	statusIsOwn      = "only its own pushes, waivers and removals change the status of a release"
-	othersAddNothing = "the checks of other builds record nothing"
+	othersAddNothing = "the checks of other builds record nothing for the release"
+
+	shippedServed   = "every shipped file is served"
+	gapsStay        = "a release that has shipped a binary without symbols is incomplete"
+	unshippedExpire = "libraries that were only checked expire"
 )
 
-// TestReleaseYears simulates four teams under the manual's retention rules. The engine team publishes a shared library. The shop
+// TestReleaseYears simulates six teams under the manual's retention rules. The engine team publishes a shared library. The shop
 // team ships that library from three release branches, with partial hotfixes, backports and late tags. The game team uses every
-// way to remove data; see gameTeam. The desk team keeps its version numbers after each tag; see deskTeam. The slow run covers two years, and the quick run three months.
+// way to remove data; see gameTeam. The desk team keeps its version numbers after each tag; see deskTeam.
+// Two more check before the tag and mix their shipments, one of them without commit labels; see shippingTeam. The slow run covers two years, and the quick run three months.
 func TestReleaseYears(t *testing.T) {
 	t.Parallel()
 	weeks := fulltest.SimulationLength(13, 104)
 	t.Run("current level", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
-			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, raftfsm.MaxFeature, manualRules(t)) {
+			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, raftfsm.MaxFeature, append([]string{shippingRule}, manualRules(t)...)) {
 				t.Errorf("want that %s, but %s", guarantee, violation)
 			}
 		})
@@ -135,7 +140,7 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 	}
 	s := &releaseSimulation{testNode: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
 		tokens: map[string]catalog.Token{}, violations: map[string]string{}}
-	for _, product := range []string{"engine", "shop", "codec", "game", "desk"} {
+	for _, product := range []string{"engine", "shop", "codec", "game", "desk", "kiosk", "till", "motor"} {
 		_, s.tokens[product] = n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
 	}
 	return s
@@ -144,11 +149,15 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 // simulateReleases returns the violated guarantees.
 func simulateReleases(t *testing.T, seed uint64, weeks, level int, rules []string) map[string]string {
 	s := startSimulation(t, seed, level)
-	_, err := s.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "v*"}})
+	_, err := s.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "shipped/*", "v*"}})
 	s.check(err)
 
 	game := &gameTeam{releaseSimulation: s, rnd: rand.New(rand.NewPCG(seed, 17)), rules: rules, tagPrefix: "v"}
 	desk := newDeskTeam(s, seed)
+	var shipping []*shippingTeam
+	if level >= raftfsm.FeatureReleases {
+		shipping = newShippingTeams(s, seed)
+	}
 	for s.week = 1; s.week <= weeks; s.week++ {
 		s.pushNightlies()
 		if slices.Contains([]int{1, weeks / 4, weeks / 2}, s.week) {
@@ -164,12 +173,18 @@ func simulateReleases(t *testing.T, seed uint64, weeks, level int, rules []strin
 			game.work()
 			desk.work()
 		}
+		for _, team := range shipping {
+			team.work()
+		}
 		s.passWeek()
 		desk.verify()
 		desk.verifyOthers()
 		if (weeks-s.week)%4 == 0 { // checking every release is slow, and violations persist
 			s.verify()
 			game.verify()
+			for _, team := range shipping {
+				team.verify()
+			}
 		}
 	}
 

@@ -124,6 +124,7 @@ func (n *Node) apiGroups(s *symhttp.Server, served *debugger.Handler) []symhttp.
 		apiv1.Waivers(n.releases),
 		apiv1.Dependencies(n.releases),
 		apiv1.ReleasePins(n.packageTable, n.releases),
+		apiv1.ReleaseScope(n.packageTable, n.releases),
 		apiv1.Modules(n.packageTable),
 		apiv1.Find(n.explainer, n.fileReader, served),
 		apiv1.FindAs(n.explainer, served, n.tokenRegistry.TokenScope),

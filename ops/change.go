@@ -78,6 +78,7 @@ func packageUndelete(env Env) *cobra.Command {
 // the end of a call with an id, and the filters of another one.
 func changeCommand(env Env, what api.Change, short string, examples [2]string, change changeFunc) *cobra.Command {
 	var s selection
+	var commit string
 	b := batch{env: env, what: what, change: change, reason: api.DeleteRequest{By: env.User}}
 	example := func(args, more string) string {
 		return strings.TrimRight("  symkeep package "+string(what)+" "+args+" "+more, " ")
@@ -89,6 +90,8 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 		RunE: func(cmd *cobra.Command, args []string) error {
 			filter, err := typed(cmd.Flags())
 			switch {
+			case cmd.Flags().Changed("commit"):
+				return b.pinCommit(cmd.Context(), args, commit)
 			case err != nil:
 				return err
 			case filter == "" && len(args) == 0:
@@ -115,6 +118,10 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 	s.changeFlags(c.Flags())
 	if what == api.ChangeDelete || what == api.ChangePurge || what == api.ChangePin {
 		c.Flags().StringVar(&b.reason.Reason, "reason", "", "reason to record with the package")
+	}
+	if what == api.ChangePin {
+		c.Flags().StringVar(&commit, "commit", "", "with PRODUCT VERSION, add only the builds of this `HASH` to a release that is already pinned")
+		c.Flags().SetAnnotation("commit", OnlyTyped, nil)
 	}
 	switch what {
 	case api.ChangeDelete:

@@ -38,6 +38,7 @@ func (b *batch) changeVersion(ctx context.Context, product, version string) erro
 		}
 	}
 	if b.what == api.ChangeUnpin {
+		b.change = withoutReason((*api.Client).UnpinWithRelease)
 		return b.selected(ctx, affected)
 	}
 	var plan api.PackagesPlan
@@ -70,6 +71,23 @@ func (b *batch) pinRelease(ctx context.Context, packages []catalog.Package) erro
 		return err
 	}
 	return b.pinAll(ctx, packages)
+}
+
+// pinCommit adds the builds of one commit to a pinned release.
+func (b *batch) pinCommit(ctx context.Context, args []string, commit string) error {
+	if !isProductAndVersion(args) || strings.TrimSpace(commit) == "" {
+		return Usage("to add a commit to a release, pass PRODUCT VERSION --commit HASH")
+	}
+	request := api.PinCommitRequest{Product: strings.TrimSpace(args[0]), Version: strings.TrimSpace(args[1]), Commit: commit}
+	added, err := Send(ctx, &b.Servers, (*api.Client).PinCommit, request)
+	if api.LacksRoute(err) {
+		return errors.New("the server is too old to add a commit to a release: upgrade it, or push the build again with the release's --tag")
+	}
+	if err != nil {
+		return err
+	}
+	return Printer{b.env, b.json}.Line(added, "%s", render.Clean(fmt.Sprintf("the release %s %s includes commit %s, with %s",
+		request.Product, request.Version, commit, render.Count(len(added.Packages), "package"))))
 }
 
 // pinAll pins the good and stuck packages of one version, and warns about deleted ones. It returns a temporary error if a push is

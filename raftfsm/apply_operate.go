@@ -16,6 +16,9 @@ func Requires(c Command) int {
 	if level := levelOfFindings(c); level > MinFeature {
 		return level
 	}
+	if usesBuildRecords(c) {
+		return FeatureRecords
+	}
 	if extendsRetention(c) {
 		return FeatureReleases
 	}
@@ -30,6 +33,8 @@ func Requires(c Command) int {
 		return c.level()
 	case RevokeTokens, MarkTokensUsed, RemoveJobRule:
 		access = true
+	case PinCommit, SetGapAlerts:
+		return FeatureRecords
 	case PinRelease, ExpirePackage, WithdrawDependencies:
 		return FeaturePins
 	case PurgePackage:
@@ -106,6 +111,9 @@ func Requires(c Command) int {
 		rules = c.NotifyRules != nil || c.IgnoredModules != nil || c.Retention != nil || c.PinTags != nil
 		access = c.Access != nil || c.URL != nil
 	case OpenPackage:
+		if c.Origin != nil && (c.Origin.Branch+c.Origin.DefaultBranch != "" || c.Origin.Proposed) {
+			return FeatureRecords
+		}
 		if c.Origin != nil && c.Origin.Commit != "" {
 			return FeatureFacts
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm/internal/pins"
 	"symkeep/raftfsm/schema"
 )
 
@@ -13,6 +14,9 @@ type RecordDependencies struct {
 	Product      string               `json:"product"`
 	Version      string               `json:"version"` // a catalog.VersionKey
 	Dependencies []catalog.Dependency `json:"dependencies"`
+
+	// Builds are those of the catalog.ReleaseCheck that the records belong to. Without any, they belong to the whole version. Level 19.
+	Builds []string `json:"builds,omitempty"`
 }
 
 func (c RecordDependencies) apply(s *state) (any, error) {
@@ -22,7 +26,12 @@ func (c RecordDependencies) apply(s *state) (any, error) {
 	if err := catalog.CheckText("version", c.Version, catalog.MaxText); err != nil {
 		return nil, err
 	}
+	check := ""
+	if len(c.Builds) > 0 {
+		check = c.recordCheck(s)
+	}
 	for _, d := range c.Dependencies {
+		d.Check = check
 		key := schema.DependencyKey(c.Product, c.Version, d)
 		if s.get(schema.BucketReleases, key) != nil {
 			continue
@@ -31,6 +40,18 @@ func (c RecordDependencies) apply(s *state) (any, error) {
 		s.dependenciesChanged(c.Product, c.Version)
 	}
 	return nil, nil
+}
+
+// recordCheck writes the row of the check, and returns its ID. Once the version is pinned, repeating a check must not move it behind the tag.
+func (c RecordDependencies) recordCheck(s *state) string {
+	check := catalog.ReleaseCheck{Builds: c.Builds, Index: s.index}
+	key := schema.ReleaseKey(schema.ReleaseCheck, c.Product, c.Version, check.ID())
+	release := pins.Version{Product: c.Product, Key: c.Version}.Load(s.tx, s.head.Settings, pins.Current)
+	if s.get(schema.BucketReleases, key) == nil || !release.IsPinned() {
+		s.put(schema.BucketReleases, key, schema.MustJSON(check))
+		s.dependenciesChanged(c.Product, c.Version)
+	}
+	return check.ID()
 }
 
 // dependenciesChanged records the log index of a change to a version's dependencies.
@@ -68,6 +89,8 @@ type ForgetDependencies struct {
 	Product string `json:"product"`
 	Version string `json:"version"` // a catalog.VersionKey
 	Seen    uint64 `json:"seen"`    // log index at which the version had no packages
+
+	Checks []string `json:"checks,omitempty"` // if set, only these checks are removed, because their builds no longer exist; level 19
 }
 
 func (c ForgetDependencies) apply(s *state) (any, error) {
@@ -76,15 +99,34 @@ func (c ForgetDependencies) apply(s *state) (any, error) {
 	if s.recordedAfter(indexKey, c.Seen) {
 		return nil, nil
 	}
-	prefix := schema.ReleaseKey(schema.ReleaseDependency, c.Product, c.Version)
-	keys := schema.PrefixKeys(s.tx.Bucket(schema.BucketReleases), prefix, prefix, maxRows)
-	if len(keys) < maxRows {
+	var keys [][]byte
+	for _, prefix := range c.prefixes() {
+		if len(keys) < maxRows {
+			keys = append(keys, schema.PrefixKeys(s.tx.Bucket(schema.BucketReleases), prefix, prefix, maxRows-len(keys))...)
+		}
+	}
+	if len(keys) < maxRows && len(c.Checks) == 0 {
 		keys = append(keys, indexKey)
 	}
 	for _, key := range keys {
 		s.delete(schema.BucketReleases, key)
 	}
 	return nil, nil
+}
+
+// prefixes returns the prefixes of the rows to remove. The row of a check follows its records, so that a later command finds the rest.
+func (c ForgetDependencies) prefixes() (prefixes [][]byte) {
+	if len(c.Checks) == 0 {
+		for _, kind := range []string{schema.ReleaseDependency, schema.ReleaseCheckDependency, schema.ReleaseCheck} {
+			prefixes = append(prefixes, schema.ReleaseKey(kind, c.Product, c.Version))
+		}
+	}
+	for _, check := range c.Checks {
+		for _, kind := range []string{schema.ReleaseCheckDependency, schema.ReleaseCheck} {
+			prefixes = append(prefixes, schema.ReleaseKey(kind, c.Product, c.Version, check))
+		}
+	}
+	return prefixes
 }
 
 // recordedAfter compares a row of schema.ReleaseDependencyIndex with a log index.
@@ -109,4 +151,18 @@ func extendsRetention(c Command) bool {
 		set(&rules, c.Retention)
 	}
 	return slices.ContainsFunc(rules, catalog.RetentionRule.HasExtendedFilters)
+}
+
+// usesBuildRecords reports whether a command is about records that belong to a check, which require FeatureRecords.
+func usesBuildRecords(c Command) bool {
+	hasCheck := func(d catalog.Dependency) bool { return d.Check != "" }
+	switch c := c.(type) {
+	case RecordDependencies:
+		return len(c.Builds) > 0 || slices.ContainsFunc(c.Dependencies, hasCheck)
+	case WithdrawDependencies:
+		return slices.ContainsFunc(c.Dependencies, hasCheck)
+	case ForgetDependencies:
+		return len(c.Checks) > 0
+	}
+	return false
 }

@@ -27,8 +27,8 @@ const levelsFile = "testdata/levels.txt"
 
 // releasedLevel is the highest released level, and releasedSum the checksum of the entries up to it. Update both only for a release.
 const (
-	releasedLevel = 17
-	releasedSum   = "b7f0212a2a1119c0"
+	releasedLevel = 18
+	releasedSum   = "ae38d879511354e4"
 )
 
 // neverStored is the level of a field that only API responses contain. levelsFile writes it as "api".
@@ -47,6 +47,7 @@ var storedRows = []reflect.Type{
 	reflect.TypeFor[configurationRow](),
 	reflect.TypeFor[departedRow](),
 	reflect.TypeFor[catalog.PinnedRelease](),
+	reflect.TypeFor[catalog.ReleaseCheck](),
 	reflect.TypeFor[TickValue](),
 	reflect.TypeFor[RetryValue](),
 	reflect.TypeFor[AddFilesValue](),

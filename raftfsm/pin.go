@@ -43,6 +43,26 @@ func (c PinRelease) apply(s *state) (any, error) {
 	return nil, nil
 }
 
+// PinCommit makes a pinned release keep and count the builds of the commit that a package is from. Level 19.
+type PinCommit struct {
+	Package catalog.PackageID `json:"package"`
+}
+
+func (c PinCommit) apply(s *state) (any, error) {
+	r, err := s.row(c.Package)
+	if err != nil {
+		return nil, err
+	}
+	release := s.releaseOf(r)
+	if !release.IsPinned() {
+		return nil, fmt.Errorf("%s %s is not a pinned release: %w", r.Product, r.Version, catalog.ErrConflict)
+	}
+	release.Admit(r.Package)
+	s.put(schema.BucketReleases, pins.VersionOf(r.Package).RecordKey(), schema.MustJSON(release))
+	s.emitPackage(PackagePinned, r.ID)
+	return nil, nil
+}
+
 func (c PinPackage) apply(s *state) (any, error) {
 	r, err := s.row(c.Package)
 	if err != nil {
@@ -92,7 +112,7 @@ func (s *state) rejoinRelease(r *schema.PackageRow) { s.setPin(r, r.Pin, false) 
 func (s *state) endEmptyRelease(r *schema.PackageRow) {
 	version := pins.VersionOf(r.Package)
 	hasRecord := s.head.Feature >= FeaturePins && version.Record(s.tx).IsPinned()
-	if !hasRecord || version.HasMember(s.tx, s.releaseOf(r)) {
+	if !hasRecord || version.HasMember(s.tx, s.membersOf(r)) {
 		return
 	}
 	s.delete(schema.BucketReleases, version.RecordKey())
@@ -108,11 +128,22 @@ func (s *state) releaseOf(r *schema.PackageRow) catalog.PinnedRelease {
 	if s.head.Feature < FeaturePins {
 		return catalog.PinnedRelease{}
 	}
-	return pins.VersionOf(r.Package).Load(s.tx, s.head.Settings)
+	return pins.VersionOf(r.Package).Load(s.tx, s.head.Settings, s.pinRule())
+}
+
+func (s *state) pinRule() pins.Rule {
+	if s.head.Feature == FeatureFacts {
+		return pins.Level18
+	}
+	return pins.Current
+}
+
+func (s *state) membersOf(r *schema.PackageRow) pins.Members {
+	return pins.Members{Release: s.releaseOf(r), Rule: s.pinRule()}
 }
 
 func (s *state) isInRelease(r *schema.PackageRow) bool {
-	members := pins.Members{Release: s.releaseOf(r)}
+	members := s.membersOf(r)
 	return members.Includes(s.tx, r.Package)
 }
 

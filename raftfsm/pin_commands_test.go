@@ -29,3 +29,19 @@ func TestPinCommandsRequireLevel(t *testing.T) {
 		commandGolden(t, c, "-level17-pins")
 	}
 }
+
+var samplesBuildRecords = []raftfsm.Command{
+	raftfsm.PinCommit{Package: pkg(1)},
+	raftfsm.SetGapAlerts{Product: "game", Off: true},
+	raftfsm.RecordDependencies{Product: "game", Version: "1.0", Dependencies: sampleDependencies, Builds: []string{"abc1234", ""}},
+	raftfsm.ForgetDependencies{Product: "game", Version: "1.0", Seen: 7, Checks: []string{"0123456789abcdef"}},
+}
+
+func TestBuildRecordsRequireLevel(t *testing.T) {
+	w := newCluster(t)
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureRecords - 1})
+	for _, c := range samplesBuildRecords {
+		w.refuse(c, catalog.ErrConflict)
+		commandGolden(t, c, "-level19-builds")
+	}
+}

@@ -64,6 +64,22 @@ func (c ChangeAcceptances) apply(s *state) (any, error) {
 	return nil, nil
 }
 
+// SetGapAlerts decides whether gaps in a product's builds of the main branch need action. Level 19.
+type SetGapAlerts struct {
+	Product string `json:"product"`
+	Off     bool   `json:"off,omitempty"`
+}
+
+func (c SetGapAlerts) apply(s *state) (any, error) {
+	if err := catalog.CheckText("product", c.Product, catalog.MaxText); err != nil {
+		return nil, err
+	}
+	row := schema.ProductByName(s.tx.Bucket(schema.BucketReleases), c.Product)
+	row.IgnoresMainGaps = c.Off
+	s.put(schema.BucketReleases, schema.ReleaseKey(schema.ReleaseProduct, c.Product), schema.MustJSON(row))
+	return nil, nil
+}
+
 // RecordGaps replaces the gaps that are recorded for versions so that they outlast deleted packages. It does nothing if the
 // product's gaps were recorded at a later log index than Seen.
 type RecordGaps struct {

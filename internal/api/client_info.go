@@ -33,6 +33,9 @@ type ClientInfo struct {
 
 	JobName, Run string // as in catalog.Origin
 	Commit       string // as in catalog.Origin
+
+	Branch, DefaultBranch string // as in catalog.Origin
+	Proposed              bool   // as in catalog.Origin
 }
 
 // Header returns the value of HeaderClient: the fields as a query string in ASCII. It is empty if all fields
@@ -41,13 +44,16 @@ func (i ClientInfo) Header() string {
 	v := url.Values{}
 	i = i.clean()
 	for name, text := range map[string]string{"user": i.User, "host": i.Host, "job": i.Job, "repository": i.Repository, "checkout": i.Checkout,
-		"job_name": i.JobName, "run": i.Run, "commit": i.Commit} {
+		"job_name": i.JobName, "run": i.Run, "commit": i.Commit, "branch": i.Branch, "default_branch": i.DefaultBranch} {
 		if text != "" {
 			v.Set(name, text)
 		}
 	}
 	if i.Pipeline != 0 {
 		v.Set("pipeline", strconv.FormatInt(i.Pipeline, 10))
+	}
+	if i.Proposed {
+		v.Set("proposed", "1")
 	}
 	return v.Encode()
 }
@@ -61,13 +67,14 @@ func ParseClientInfo(header string) ClientInfo {
 	v, _ := url.ParseQuery(header) // returns the valid fields even after an error
 	pipeline, _ := strconv.ParseInt(v.Get("pipeline"), 10, 64)
 	return ClientInfo{User: v.Get("user"), Host: v.Get("host"), Job: v.Get("job"), Pipeline: pipeline,
-		Repository: v.Get("repository"), Checkout: v.Get("checkout"), JobName: v.Get("job_name"), Run: v.Get("run"), Commit: v.Get("commit")}.clean()
+		Repository: v.Get("repository"), Checkout: v.Get("checkout"), JobName: v.Get("job_name"), Run: v.Get("run"), Commit: v.Get("commit"),
+		Branch: v.Get("branch"), DefaultBranch: v.Get("default_branch"), Proposed: v.Get("proposed") == "1"}.clean()
 }
 
 func (i ClientInfo) clean() ClientInfo {
 	return ClientInfo{User: cleanName(i.User), Host: cleanName(i.Host), Job: cleanJob(i.Job), Pipeline: max(i.Pipeline, 0),
 		Repository: cleanJob(i.Repository), Checkout: cleanName(i.Checkout), JobName: cleanName(i.JobName), Run: cleanName(i.Run),
-		Commit: cleanName(i.Commit)}
+		Commit: cleanName(i.Commit), Branch: cleanName(i.Branch), DefaultBranch: cleanName(i.DefaultBranch), Proposed: i.Proposed}
 }
 
 // cleanName returns a text as one line of at most maxClientName bytes.

@@ -10,7 +10,7 @@ type ReleaseDependency struct {
 	Product  string   `json:"product"`
 	Version  string   `json:"version"`
 	Files    []string `json:"files"`    // names of the shipped files
-	Recorded bool     `json:"recorded"` // retention keeps these symbols as long as it keeps the checked version
+	Recorded bool     `json:"recorded"` // retention keeps these symbols as long as it keeps the checked build
 }
 
 // ReleaseDependencies is the response to POST /api/v1/releases/dependencies.

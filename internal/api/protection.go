@@ -53,6 +53,29 @@ func (c *Client) PinRelease(ctx context.Context, r PinReleaseRequest) (PinReleas
 	return out, err
 }
 
+// PinCommitRequest is the body of POST /api/v1/releases/commits.
+type PinCommitRequest struct {
+	Product string `json:"product"`
+	Version string `json:"version"`
+	Commit  string `json:"commit"` // may be abbreviated
+}
+
+// PinCommitResponse is the response to a PinCommitRequest.
+type PinCommitResponse struct {
+	Packages []catalog.PackageID `json:"packages"` // from that commit
+}
+
+// PinCommit makes a pinned release keep and count the builds of another commit. It needs feature level 19.
+func (c *Client) PinCommit(ctx context.Context, r PinCommitRequest) (PinCommitResponse, error) {
+	return post[PinCommitResponse](ctx, c, "/api/v1/releases/commits", r)
+}
+
+// UnpinWithRelease is Unpin for a caller that unpins all packages of a version.
+func (c *Client) UnpinWithRelease(ctx context.Context, id catalog.PackageID) error {
+	_, err := c.call(ctx, "POST", packagePath(id, "/unpin?release=true"), nil, nil)
+	return err
+}
+
 // LacksRoute reports whether an error is from a server that is too old to know the requested route.
 func LacksRoute(err error) bool {
 	return errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route")

@@ -52,9 +52,9 @@ type Release struct {
 	Pinned   []catalog.PackageID `json:"pinned,omitempty"`
 	Unpinned []catalog.PackageID `json:"unpinned,omitempty"`
 
-	PinnedRelease bool `json:"pinned_release,omitempty"` // the version is pinned as a whole, so only its members count
+	PinnedRelease bool `json:"pinned_release,omitempty"` // the version is pinned as a whole, so only its own builds count
 
-	// OtherBuild is set if the shipped files are from this package, which the pinned release leaves out. The result is then about the
+	// OtherBuild is set if the shipped files are from this package, which does not count for the pinned release. The result is then about the
 	// version as if it had no pin.
 	OtherBuild catalog.PackageID `json:"other_build,omitempty"`
 
@@ -217,4 +217,20 @@ func (c *Client) Releases(ctx context.Context, q ReleasesQuery) (ReleasesPage, e
 // UnfixedFailures returns the failures that still need attention.
 func (c *Client) UnfixedFailures(ctx context.Context) (UnfixedFailures, error) {
 	return get[UnfixedFailures](ctx, c, "/api/v1/releases/failures")
+}
+
+// ReleaseAlerts is the response to GET /api/v1/releases/alerts, and the body of a POST to it.
+type ReleaseAlerts struct {
+	Product        string `json:"product"`
+	IgnoreMainGaps bool   `json:"ignore_main_gaps"` // gaps in builds of the main branch are never red
+}
+
+// ReleaseAlerts returns which builds of a product can turn red.
+func (c *Client) ReleaseAlerts(ctx context.Context, product string) (ReleaseAlerts, error) {
+	return get[ReleaseAlerts](ctx, c, "/api/v1/releases/alerts?"+url.Values{"product": {product}}.Encode())
+}
+
+// SetReleaseAlerts changes that. It needs feature level 19.
+func (c *Client) SetReleaseAlerts(ctx context.Context, r ReleaseAlerts) (ReleaseAlerts, error) {
+	return post[ReleaseAlerts](ctx, c, "/api/v1/releases/alerts", r)
 }

@@ -231,6 +231,11 @@ type Origin struct {
 	// Commit is HEAD of the Git checkout from which a package without LabelCommit was pushed; since feature level 18. The checkout
 	// may have nothing to do with the build, so only PinnedRelease uses it.
 	Commit string `json:"commit,omitempty"`
+
+	// These decide only whether a build can turn red; since feature level 19. As labels, they would make retention rules match.
+	Branch        string `json:"branch,omitempty"`         // of a push without LabelBranch
+	DefaultBranch string `json:"default_branch,omitempty"` // of the repository
+	Proposed      bool   `json:"proposed,omitempty"`       // the job builds a proposed change, but the push has no LabelChange
 }
 
 // String is the origin for people, such as "nightly (token 3fa90c11d2e4), builder@build7, https://ci/job/7". It is
@@ -281,6 +286,7 @@ func (o Origin) Validate() error {
 	for _, t := range []struct{ what, text string }{
 		{"token", o.Token}, {"label", o.Label}, {"address", o.Addr}, {"user", o.User}, {"host", o.Host}, {"job", o.Job},
 		{"repository", o.Repository}, {"checkout", o.Checkout}, {"job name", o.JobName}, {"run", o.Run}, {"commit", o.Commit},
+		{"branch", o.Branch}, {"default branch", o.DefaultBranch},
 	} {
 		if err := CheckText("origin: "+t.what, t.text, MaxText); err != nil {
 			return err

@@ -13,4 +13,13 @@ type Dependency struct {
 	// Required means that the version is incomplete without line information for these keys. It is false for runtimes and
 	// system libraries, and for binaries that never had any.
 	Required bool `json:"required,omitempty"`
+
+	// Check is the ID of the ReleaseCheck that the record belongs to, or empty if it belongs to the whole version. Since feature level 19.
+	Check string `json:"check,omitempty"`
+}
+
+// OnlyForRetention returns a record that protects the same files, but cannot change the status of a version: without a platform it
+// matches no expected binary, and nothing requires it.
+func (d Dependency) OnlyForRetention() Dependency {
+	return Dependency{Name: d.Name, Keys: d.Keys, Check: d.Check}
 }

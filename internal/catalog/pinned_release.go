@@ -8,8 +8,8 @@ import (
 // LargeRelease is the number of packages above which a release probably has a version number that never changes.
 const LargeRelease = 50
 
-// A PinnedRelease is a version that a Git tag or a user has pinned. It decides which packages of that version are its members. The
-// zero value is a version that is not pinned.
+// A PinnedRelease is a version that a Git tag or a user has pinned. It decides which packages of that version it keeps, which are its
+// members, and which of those count for its status. The zero value is a version that is not pinned.
 //
 // The state machine depends on these results, so changing them requires a new feature level.
 type PinnedRelease struct {
@@ -26,7 +26,7 @@ type PinnedCommit struct {
 	URL         string `json:"url,omitempty"`  // Origin.Repository
 	Commit      string `json:"commit,omitempty"`
 	PullRequest bool   `json:"pull_request,omitempty"`
-	Inferred    bool   `json:"inferred,omitempty"` // Commit is Origin.Commit; since feature level 18
+	Inferred    bool   `json:"inferred,omitempty"` // Commit leaves no package out, usually because it is Origin.Commit; since feature level 18
 }
 
 // An Exclusion is the reason why a package is not part of a pinned release.
@@ -43,6 +43,11 @@ const (
 
 // IsPullRequest reports whether the package was built for a pull request.
 func (p Package) IsPullRequest() bool { return p.Labels[LabelChange] != "" }
+
+// IsProposed is IsPullRequest for alerts. It also knows the proposed changes that have no label.
+func (p Package) IsProposed() bool {
+	return p.IsPullRequest() || (p.Origin != nil && p.Origin.Proposed)
+}
 
 // IsReleaseVersion reports whether a version can be a release. Builds without a version have nothing in common.
 func IsReleaseVersion(version string) bool { return strings.TrimSpace(version) != "" }
@@ -75,13 +80,11 @@ func (r PinnedRelease) PinsOnlyPullRequests() bool {
 	return len(r.Commits) == 0 || r.Commits[0].PullRequest
 }
 
-// ExclusionOf returns why a package of the version is not part of the release.
-//
-// An inferred commit is weak evidence, because a release may be built from several checkouts. It excludes a package only if isRebuilt
-// reports that the release has its own build of each binary in it.
-func (r PinnedRelease) ExclusionOf(p Package, isRebuilt func() bool) Exclusion {
+// ExclusionOf returns why the release does not keep a package of its version. A commit that was read from Git excludes nothing, because
+// the checkout may have nothing to do with the build.
+func (r PinnedRelease) ExclusionOf(p Package) Exclusion {
 	exists := p.State.Live() || (p.State == StateTrashed && p.StaysInRelease)
-	differs, isCertain := r.compareCommit(commitOf(p))
+	_, certainlyDiffers := r.compareCommit(commitOf(p))
 	switch {
 	case !r.IsPinned():
 		return ExcludedNoRelease
@@ -89,7 +92,7 @@ func (r PinnedRelease) ExclusionOf(p Package, isRebuilt func() bool) Exclusion {
 		return ExcludedRemoved
 	case p.IsPullRequest() && !r.OnlyPullRequests:
 		return ExcludedPullRequest
-	case differs && (isCertain || isRebuilt()):
+	case certainlyDiffers:
 		return ExcludedOtherCommit
 	}
 	return NotExcluded
@@ -101,10 +104,24 @@ func (r PinnedRelease) IsOwnBuild(p Package) bool {
 	return !differs && (!p.IsPullRequest() || r.OnlyPullRequests)
 }
 
+// Counts reports whether a package counts for the status of the release.
+func (r PinnedRelease) Counts(p Package) bool {
+	return r.ExclusionOf(p) == NotExcluded && r.IsOwnBuild(p)
+}
+
+// Admit makes the commit of a package count for the release, without leaving out any package that it keeps.
+func (r *PinnedRelease) Admit(p Package) {
+	c := commitOf(p)
+	differs, isCertain := r.compareCommit(c)
+	if differs && !c.PullRequest {
+		c.Inferred = !isCertain
+		r.Commits = append(r.Commits, c)
+	}
+}
+
 // HasCommit reports whether a commit is one of the pinned ones.
 func (r PinnedRelease) HasCommit(commit string) bool {
-	commit = foldName(commit)
-	return commit != "" && slices.ContainsFunc(r.Commits, func(c PinnedCommit) bool { return c.Commit != "" && c.mayBe(commit) })
+	return slices.ContainsFunc(r.Commits, func(c PinnedCommit) bool { return SameCommit(c.Commit, commit) })
 }
 
 // compareCommit reports whether commits of c's repository are pinned, and c is none of them. That is certain if c and one of those
@@ -130,6 +147,15 @@ func (c PinnedCommit) mayBe(commit string) bool {
 
 // Commit returns the commit that a package was built from, even if it was only inferred. It is empty if it is unknown.
 func (p Package) Commit() string { return commitOf(p).Commit }
+
+// IsFromCommit reports whether a package is known to be built from a commit.
+func (p Package) IsFromCommit(commit string) bool { return SameCommit(p.Commit(), commit) }
+
+// SameCommit reports whether two commits are both known, and the same. Either hash may be abbreviated.
+func SameCommit(a, b string) bool {
+	a, b = foldName(a), foldName(b)
+	return a != "" && b != "" && PinnedCommit{Commit: a}.mayBe(b)
+}
 
 func commitOf(p Package) PinnedCommit {
 	c := PinnedCommit{Repo: foldName(p.Labels[LabelRepo]), Commit: foldName(p.Labels[LabelCommit]), PullRequest: p.IsPullRequest()}

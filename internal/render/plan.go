@@ -102,7 +102,17 @@ func overriddenLine(change api.Change, p api.Protection) string {
 // LargeRelease returns the warning about a release with more than catalog.LargeRelease packages.
 func LargeRelease(product, version string, packages int) string {
 	return fmt.Sprintf("the pinned release %s %s has grown to %d packages, which is more than %d, and retention never deletes them; "+
-		"push each build with its own version or commit label", product, version, packages, catalog.LargeRelease)
+		"give each build its own version, or push all builds, including the tagged one, with `--label commit=HASH`", product, version, packages, catalog.LargeRelease)
+}
+
+// PinCommitCommand returns the command that adds the commit of a package to the pinned release with its version.
+func PinCommitCommand(p catalog.Package) string {
+	const fullHash = 40
+	commit := p.Commit()
+	if len(commit) >= fullHash {
+		commit = fmt.Sprintf("%.10s", commit)
+	}
+	return "symkeep package pin " + CommandLine(p.Product, p.Version, "--commit", commit)
 }
 
 // NeededFile names a file that a package needs, or the sources of this file.

@@ -148,6 +148,9 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 	if g.fsm.FeatureLevel() < raftfsm.FeatureFacts {
 		o.Commit = ""
 	}
+	if g.fsm.FeatureLevel() < raftfsm.FeatureRecords {
+		o.Branch, o.DefaultBranch, o.Proposed = "", "", false
+	}
 	if o == (catalog.Origin{}) || g.fsm.FeatureLevel() < raftfsm.FeatureAccess {
 		return nil
 	}

@@ -49,6 +49,16 @@ func (s *Service) remove(ctx context.Context, p catalog.Package, cmd raftfsm.Com
 	if err := catalog.CheckUnpinned(p.ID, s.fsm.Settings().PinOf(p)); err != nil {
 		return err
 	}
+	_, isPurge := cmd.(raftfsm.PurgePackage)
+	if leavesRelease := isPurge || p.State == catalog.StateFailed; leavesRelease && !unlessProtected {
+		_, endsForOthers, err := s.level18Removal(p)
+		if err != nil {
+			return err
+		}
+		if endsForOthers {
+			return level18Error(p, unpinsOthers)
+		}
+	}
 	if !unlessProtected {
 		return s.change(ctx, cmd)
 	}

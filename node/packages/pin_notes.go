@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
 
@@ -13,12 +14,18 @@ import (
 func (s *Service) pinNotes(p catalog.Package) ([]string, error) {
 	settings := s.fsm.Settings()
 	pins := s.fsm.Pins(settings)
-	exclusion, err := pins.Exclusion(p)
+	release, err := pins.Release(p)
 	if err != nil {
 		return nil, err
 	}
+	exclusion := release.ExclusionOf(p)
 	if exclusion == catalog.NotExcluded {
-		return s.sizeWarning(p, pins)
+		notes, err := s.sizeWarning(p, pins)
+		if !release.IsOwnBuild(p) {
+			notes = append(notes, fmt.Sprintf("this package is kept with the pinned release %s %s, but does not count for its status, because %s",
+				p.Product, p.Version, s.describeOtherCommit(p)))
+		}
+		return notes, err
 	}
 	if settings.PinOf(p) != "" || p.Unpinned {
 		return nil, nil
@@ -34,10 +41,17 @@ func (s *Service) pinNotes(p catalog.Package) ([]string, error) {
 	case catalog.ExcludedPullRequest:
 		notes = append(notes, excluded+"it was built for a pull request; to add it, push it again with `--label pr=` and the release's commit")
 	case catalog.ExcludedOtherCommit:
-		notes = append(notes, excluded+fmt.Sprintf("its commit %.10s differs; to add it, push it again with the release's `--tag`, "+
-			"or add all builds of this version with `%s`", p.Commit(), pinVersion))
+		notes = append(notes, excluded+s.describeOtherCommit(p))
 	}
 	return notes, nil
+}
+
+func (s *Service) describeOtherCommit(p catalog.Package) string {
+	remedy := "run `" + render.PinCommitCommand(p) + "`"
+	if s.fsm.FeatureLevel() < raftfsm.FeatureRecords {
+		remedy = "push it again with the release's `--tag`"
+	}
+	return fmt.Sprintf("its commit %.10s differs; to add it, %s", p.Commit(), remedy)
 }
 
 func describePinTags(settings catalog.Settings) string {

@@ -27,7 +27,7 @@ type line struct {
 	firstMatch      int // index of the first rule that matches, even if the package is pinned; -1 if none does
 }
 
-// A build is all packages of a line with the same version and commit, such as one package for each platform.
+// A build is all packages of a line with the same version and commit label, such as one package for each platform.
 type build struct {
 	line
 	version, commit string
@@ -57,10 +57,10 @@ type evaluator struct {
 	entries   []*entry
 }
 
-func (e *evaluator) add(p catalog.Package, commit string, protection *deletion.Decision) {
+func (e *evaluator) add(p catalog.Package, protection *deletion.Decision) {
 	firstMatch := slices.IndexFunc(e.settings.Retention, func(r catalog.RetentionRule) bool { return r.Matches(p) })
 	e.entries = append(e.entries, &entry{
-		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, commit},
+		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, p.Labels[catalog.LabelCommit]},
 		id:    p.ID, built: p.Built(), undated: p.Imported() && p.TransactionTime().IsZero(),
 		transaction: p.Labels[catalog.LabelTransaction], files: p.Files, protection: protection, verdict: p.Terminal, used: p.Used,
 		uploaded: p.Labels[catalog.LabelClient] != "", imported: p.Imported(),

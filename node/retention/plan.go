@@ -32,12 +32,7 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 
 func (s *Service) evaluateRules(ctx context.Context, p *plan, settings catalog.Settings) error {
 	e := evaluator{settings: settings, now: s.fsm.ClusterTime(), usesSince: s.fsm.UsesSince()}
-	pins := s.fsm.Pins(settings)
 	for pkg, err := range s.fsm.EachPackage(ctx, view.PackageFilter{State: catalog.StateGood}, "") {
-		if err != nil {
-			return err
-		}
-		commit, err := buildCommit(pkg, pins)
 		if err != nil {
 			return err
 		}
@@ -45,25 +40,11 @@ func (s *Service) evaluateRules(ctx context.Context, p *plan, settings catalog.S
 		if err != nil {
 			return err
 		}
-		e.add(pkg, commit, protection)
+		e.add(pkg, protection)
 	}
 	e.decideAll()
 	p.entries = e.entries
 	return nil
-}
-
-// buildCommit returns the commit that tells the builds of a version apart. One that was only read from Git is weak evidence, so it
-// counts only if it has left the package out of a pinned release.
-func buildCommit(pkg catalog.Package, pins *view.Pins) (string, error) {
-	label := pkg.Labels[catalog.LabelCommit]
-	if label != "" || pkg.Commit() == "" {
-		return label, nil
-	}
-	exclusion, err := pins.Exclusion(pkg)
-	if exclusion != catalog.ExcludedOtherCommit {
-		return "", err
-	}
-	return pkg.Commit(), err
 }
 
 // keepProtected overrides the decisions of the rules with those of the planner.

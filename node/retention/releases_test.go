@@ -3,6 +3,7 @@ package retention
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -219,27 +220,48 @@ func TestPullRequestReplacesNoFile(t *testing.T) {
 	}
 }
 
-// TestLastCountsInferredCommits pushes one version from four checkouts. Their commits tell builds apart only if the version is pinned.
-func TestLastCountsInferredCommits(t *testing.T) {
-	for tag, wantKept := range map[string]bool{"v1.0": false, "untagged": true} {
-		t.Run(tag, func(t *testing.T) {
-			memnet.Simulate(t, func(t *testing.T) {
-				h := newHistoryAt(t, raftfsm.MaxFeature)
-				build := func(commit string, labels ...string) catalog.PackageID {
-					m := elfModule(t, "shop"+commit)
-					whole := m.files["whole"]
-					whole.name = "shop"
-					m.files["whole"] = whole
-					return h.push("1.0", append(labels, "checkout="+commit), part{m, "whole"})
+// TestInferredCommitsDeleteNothing pushes one version from three checkouts, of which one has a commit label at most.
+func TestInferredCommitsDeleteNothing(t *testing.T) {
+	for _, level := range []int{raftfsm.FeatureFacts, raftfsm.MaxFeature} {
+		for _, tagged := range []string{"checkout=aaaaaaa", "commit=aaaaaaa"} {
+			simulate(t, fmt.Sprint(level, tagged), func(t *testing.T) {
+				h := newHistoryAt(t, level)
+				ids := []catalog.PackageID{h.pushShop("1", "checkout=bbbbbbb"), h.pushShop("2", tagged, "tag=v1.0"), h.pushShop("3", "checkout=ccccccc")}
+				if tagged == "checkout=aaaaaaa" {
+					ids = append(ids, h.pushShop("4", "commit=ddddddd"))
 				}
-				release := build("aaaaaaa", "tag="+tag)
-				older, newest := build("bbbbbbb", "branch=main"), build("ccccccc", "branch=main")
+				h.pushUnrelated("app", "2.0")
 				h.setRules("last=1")
 				h.applyRules()
-				if !h.isGood(release) || !h.isGood(newest) || h.isGood(older) != wantKept {
-					t.Errorf("kept: release %t, older build %t, newest build %t, want true, %t, true", h.isGood(release), h.isGood(older), h.isGood(newest), wantKept)
+				if i := slices.IndexFunc(ids, func(id catalog.PackageID) bool { return !h.isGood(id) }); i >= 0 {
+					t.Errorf("retention has deleted push %d", i)
 				}
 			})
-		})
+		}
 	}
+}
+
+// pushShop pushes a new build of the same program as app 1.0.
+func (h *history) pushShop(build string, labels ...string) catalog.PackageID {
+	m := elfModule(h.t, "shop"+build)
+	whole := m.files["whole"]
+	whole.name = "shop"
+	m.files["whole"] = whole
+	return h.push("1.0", labels, part{m, "whole"})
+}
+
+// TestTrashOfTheOldRuleIsKept deletes a later build as the previous version's retention did.
+func TestTrashOfTheOldRuleIsKept(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		h := newHistoryAt(t, raftfsm.FeatureFacts)
+		h.pushShop("1", "checkout=aaaaaaa", "tag=v1.0")
+		later := h.pushShop("2", "checkout=bbbbbbb")
+		h.setRules("last=1")
+		h.c.Apply(raftfsm.DeletePackage{Package: later, Rules: h.fsm.Settings().RetentionSum()})
+		h.passDays(15)
+		alarm := h.expire()
+		if p, _ := h.fsm.Package(later); p.State != catalog.StateTrashed || !strings.Contains(alarm, string(later)) {
+			t.Errorf("the build is %s with the alarm %q, want it in the trash and in the alarm", p.State, alarm)
+		}
+	})
 }

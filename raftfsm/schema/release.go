@@ -30,6 +30,8 @@ type ProductRow struct {
 	Recorded    uint64 `json:"recorded"` // the lasting gaps include the verdicts up to this log index
 	Accepted    uint64 `json:"accepted"` // log index of the last change of acceptances
 	Acceptances int    `json:"acceptances"`
+
+	IgnoresMainGaps bool `json:"ignores_main_gaps,omitempty"` // gaps in builds of the main branch are never red; since feature level 19
 }
 
 // ProductByName reads a row of BucketReleases, which need not exist. A malformed row panics.

@@ -16,10 +16,56 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Dependencies returns the recorded dependencies of a version, given as a catalog.VersionKey. It ignores the scope.
+// Dependencies returns the recorded dependencies of a version, given as a catalog.VersionKey, including those of all its builds. It
+// ignores the scope.
 func (views Views) Dependencies(product, version string) (all []catalog.Dependency, err error) {
-	err = views.eachReleaseRow(schema.ReleaseKey(schema.ReleaseDependency, product, version), func(_, v []byte) {
-		all = append(all, schema.DecodeDependency(v))
+	return views.readDependencies(schema.ReleaseKey(schema.ReleaseDependency, product, version), schema.ReleaseKey(schema.ReleaseCheckDependency, product, version))
+}
+
+// DependenciesOfChecks returns the records that belong to the whole version, followed by those of some checks.
+func (views Views) DependenciesOfChecks(product, version string, checks ...string) ([]catalog.Dependency, error) {
+	prefixes := [][]byte{schema.ReleaseKey(schema.ReleaseDependency, product, version)}
+	for _, check := range slices.Compact(slices.Sorted(slices.Values(checks))) {
+		prefixes = append(prefixes, schema.ReleaseKey(schema.ReleaseCheckDependency, product, version, check))
+	}
+	return views.readDependencies(prefixes...)
+}
+
+// DependenciesKeptBy returns the records that the selected packages of a version keep.
+func (views Views) DependenciesKeptBy(product, version string, isSelected func(catalog.Package) bool) ([]catalog.Dependency, error) {
+	checks, err := views.Checks(product, version)
+	if err != nil || len(checks) == 0 {
+		all, readErr := views.DependenciesOfChecks(product, version)
+		return all, cmp.Or(err, readErr)
+	}
+	packages, err := views.PackagesOfVersion(product, version)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	kept := catalog.NewKeptChecks(packages, checks)
+	for _, p := range packages {
+		if isSelected(p) {
+			ids = append(ids, kept[p.Build()]...)
+			delete(kept, p.Build())
+		}
+	}
+	return views.DependenciesOfChecks(product, version, ids...)
+}
+
+func (views Views) readDependencies(prefixes ...[]byte) (all []catalog.Dependency, err error) {
+	for _, prefix := range prefixes {
+		if err := views.eachReleaseRow(prefix, func(_, v []byte) { all = append(all, schema.DecodeDependency(v)) }); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// Checks returns the checks of a version that have recorded dependencies for some of its builds. It ignores the scope.
+func (views Views) Checks(product, version string) (all []catalog.ReleaseCheck, err error) {
+	err = views.eachReleaseRow(schema.ReleaseKey(schema.ReleaseCheck, product, version), func(_, v []byte) {
+		all = append(all, schema.DecodeCheck(v))
 	})
 	return all, err
 }
@@ -72,18 +118,27 @@ func modulesOfDependencies(dependencies ...catalog.Dependency) (modules []symid.
 	return slices.Compact(modules)
 }
 
-// placeholders contains a package for each version with dependencies at risk. It collects the needs once, however many packages the
-// version has.
-type placeholders map[pins.Version]*tracedPackage
+// placeholders collect the needs of the records at risk once, however many packages keep them. A version has one for each
+// catalog.Dependency.Check.
+type placeholders map[pins.Version]map[string]*tracedPackage
 
-// shareDependencies passes the needs of each version on to all its packages.
+// shareDependencies passes the needs of the placeholders on to the packages that keep their records.
 func (t *tracer) shareDependencies(ctx context.Context) error {
-	for version, placeholder := range t.versions {
-		err := t.views.read(func(tx *bolt.Tx) error {
+	for version, byCheck := range t.versions {
+		checks, err := t.views.Checks(version.Product, version.Key)
+		if err != nil {
+			return err
+		}
+		err = t.views.read(func(tx *bolt.Tx) error {
+			var packages []catalog.Package
 			for row := range version.Packages(tx) {
+				packages = append(packages, row.Package)
+			}
+			kept := catalog.NewKeptChecks(packages, checks)
+			for _, row := range packages {
 				p := t.packageOf(tx, []byte(row.ID))
-				p.dependencies = placeholder.needs
-				p.indirect = append(p.indirect, placeholder.indirect...)
+				p.version = version
+				p.addRecords(byCheck, kept[row.Build()])
 			}
 			return ctx.Err()
 		})
@@ -92,6 +147,19 @@ func (t *tracer) shareDependencies(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (p *tracedPackage) addRecords(byCheck map[string]*tracedPackage, checks []string) {
+	if ofVersion := byCheck[""]; ofVersion != nil {
+		p.dependencies = ofVersion.needs
+		p.indirect = append(p.indirect, ofVersion.indirect...)
+	}
+	for _, id := range checks {
+		if ofCheck := byCheck[id]; ofCheck != nil {
+			p.ofBuild = append(p.ofBuild, ofCheck.needs...)
+			p.indirect = append(p.indirect, ofCheck.indirect...)
+		}
+	}
 }
 
 // addDependencies adds the wants of the versions that have recorded a module at risk as a dependency.
@@ -119,16 +187,17 @@ func (t *tracer) addDependencies(ctx context.Context) error {
 }
 
 func (t *tracer) addDependenciesOf(v recordedVersion, dependencies []catalog.Dependency) {
-	placeholder := &tracedPackage{product: v.product}
-	isAffected := false
+	byCheck := map[string]*tracedPackage{}
 	for _, d := range dependencies {
-		for _, m := range modulesOfDependencies(d) {
-			t.addWant(m, want{pkg: placeholder, ships: d.Name})
-			isAffected = isAffected || t.isAtRisk(m)
+		for _, m := range slices.DeleteFunc(modulesOfDependencies(d), func(m symid.Module) bool { return !t.isAtRisk(m) }) {
+			if byCheck[d.Check] == nil {
+				byCheck[d.Check] = &tracedPackage{product: v.product}
+			}
+			t.addWant(m, want{pkg: byCheck[d.Check], ships: d.Name})
 		}
 	}
-	if isAffected {
-		t.versions[pins.Version{Product: v.product, Key: v.key}] = placeholder
+	if len(byCheck) > 0 {
+		t.versions[pins.Version{Product: v.product, Key: v.key}] = byCheck
 	}
 }
 
@@ -148,7 +217,7 @@ func (views Views) AffectedByDependencies(n *Needs, after uint64) (affected bool
 	return false, checked, nil
 }
 
-// hasDependencyAtRisk reports whether a version depends on a file that would be lost.
+// hasDependencyAtRisk reports whether any build of a version depends on a file that would be lost.
 func (views Views) hasDependencyAtRisk(n *Needs, product, version string) (bool, error) {
 	dependencies, err := views.Dependencies(product, version)
 	return slices.ContainsFunc(modulesOfDependencies(dependencies...), n.losesModule), err

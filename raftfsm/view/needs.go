@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/raftfsm/internal/pins"
 	"symkeep/raftfsm/schema"
 )
 
@@ -25,7 +26,8 @@ type Need struct {
 //
 // A package needs all files of its modules (symid.Module), their sources, and their dwz files. A file is not lost if a package that
 // stays serves the same key with as much debug information, to each reader of the package. A package also needs the modules
-// that are recorded as dependencies of its version.
+// that are recorded as dependencies of its version or its build. But a package that stays only because its own version needs it does not
+// need those of its build, or a release would keep everything that was ever checked together with one of its libraries.
 type Needs struct {
 	packages []*tracedPackage // only those that are related to doomed files; oldest first
 	byID     map[catalog.PackageID]*tracedPackage
@@ -45,10 +47,13 @@ type tracedPackage struct {
 	sources        *sourceSet // nil if it has no source files
 	lacksSources   bool       // it has some source files, but not all that its debug information names
 
+	version pins.Version // only if the version has records at risk
+
 	missingSources catalog.MissingSourceSet // if it lacks sources; nil if the catalog does not say which
 
 	needs        []need // because of its own files
 	dependencies []need // because of its version's recorded dependencies
+	ofBuild      []need // because of the records that its build keeps
 	indirect     []need // dwz files of the debug files that it needs
 	provides     *risk  // the latest risk for which it is a provider
 }
@@ -56,9 +61,29 @@ type tracedPackage struct {
 // isOffering reports whether the files of the package take part in the choice of providers.
 func (p *tracedPackage) isOffering() bool { return !p.hidden || p.doomed }
 
-func (p *tracedPackage) ownNeeds() []need    { return p.needs }
-func (p *tracedPackage) directNeeds() []need { return slices.Concat(p.needs, p.dependencies) }
-func (p *tracedPackage) allNeeds() []need    { return slices.Concat(p.needs, p.dependencies, p.indirect) }
+func (p *tracedPackage) allNeeds() []need {
+	return slices.Concat(p.needs, p.dependencies, p.ofBuild, p.indirect)
+}
+
+// A visit is a package that stays, and whose needs have to be followed.
+type visit struct {
+	*tracedPackage
+	onlyForVersion bool // it stays only because its own version needs it
+}
+
+func (v visit) ownNeeds() []need { return v.needs }
+
+func (v visit) directNeeds() []need {
+	if v.onlyForVersion {
+		return slices.Concat(v.needs, v.dependencies)
+	}
+	return slices.Concat(v.needs, v.dependencies, v.ofBuild)
+}
+
+// next returns the visit of a provider that v needs.
+func (v visit) next(provider *tracedPackage) visit {
+	return visit{provider, len(provider.ofBuild) > 0 && provider.version == v.version}
+}
 
 // A risk is a file, or its sources, that only doomed packages provide to a reader. Any one provider is enough.
 type risk struct {
@@ -117,24 +142,45 @@ func (n *Needs) Losses() (losses []Need) {
 // of the providers themselves, and the results of earlier calls to Protect.
 func (n *Needs) Providers() map[catalog.PackageID]Need {
 	// Recorded dependencies come second, so that they only ever add to the packages that are kept without them.
-	n.saveProviders((*tracedPackage).ownNeeds)
-	n.saveProviders((*tracedPackage).directNeeds)
+	n.saveProviders(visit.ownNeeds)
+	n.saveProviders(visit.directNeeds)
 	return maps.Clone(n.saved)
 }
 
-func (n *Needs) saveProviders(needsOf func(*tracedPackage) []need) {
-	covered := map[*risk]bool{}
-	isGone := func(p *tracedPackage) bool { return p.hidden || (p.doomed && !n.isSaved(p)) }
-	for queue := slices.DeleteFunc(slices.Clone(n.packages), isGone); len(queue) > 0; queue = queue[1:] {
-		for _, r := range needsOf(queue[0]) {
-			if !covered[r.risk] && n.isLost(r.risk) {
-				best := r.providers[0]
-				n.saved[best.id] = r.between(queue[0], best)
-				queue = append(queue, best)
-			}
-			covered[r.risk] = true
+func (n *Needs) saveProviders(needsOf func(visit) []need) {
+	var queue []visit
+	queued := map[visit]bool{}
+	enqueue := func(v visit) {
+		if !queued[v] {
+			queued[v], queue = true, append(queue, v)
 		}
 	}
+	for _, p := range n.packages {
+		reason, isSaved := n.saved[p.id]
+		isDependency := p.doomed && reason.Package != ""
+		if !p.hidden && (!p.doomed || isSaved) {
+			enqueue(visit{p, isDependency && len(p.ofBuild) > 0})
+		}
+	}
+	chosen := map[*risk]*tracedPackage{}
+	for ; len(queue) > 0; queue = queue[1:] {
+		user := queue[0]
+		for _, r := range needsOf(user) {
+			if chosen[r.risk] == nil {
+				chosen[r.risk] = n.preferredProvider(r.risk)
+			}
+			provider := chosen[r.risk]
+			if !n.isSaved(provider) {
+				n.saved[provider.id] = r.between(user.tracedPackage, provider)
+			}
+			enqueue(user.next(provider))
+		}
+	}
+}
+
+// preferredProvider returns a provider that stays anyway, or else the best one.
+func (n *Needs) preferredProvider(r *risk) *tracedPackage {
+	return r.providers[max(0, slices.IndexFunc(r.providers, n.isSaved))]
 }
 
 func (n *Needs) isSaved(p *tracedPackage) bool {
@@ -165,7 +211,7 @@ func (n *Needs) Protect(isPinned func(catalog.PackageID) (bool, error)) (map[cat
 		}
 		listed := map[*tracedPackage]bool{p: true}
 		for _, r := range needs {
-			provider := r.providers[max(0, slices.IndexFunc(r.providers, n.isSaved))]
+			provider := n.preferredProvider(r.risk)
 			if listed[provider] {
 				continue
 			}

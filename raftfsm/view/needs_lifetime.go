@@ -37,17 +37,21 @@ func (n *Needs) Extend(lifetimes map[catalog.PackageID]time.Duration) {
 
 	// The longest-lived packages come first, so the first visit of a risk settles it.
 	covered := map[*risk]bool{}
+	ownLifetimes := map[*tracedPackage]time.Duration{}
+	for _, p := range n.packages {
+		ownLifetimes[p] = lifetime(p)
+	}
 	for _, root := range slices.Backward(slices.SortedStableFunc(slices.Values(n.packages), byLifetime)) {
-		for queue := []*tracedPackage{root}; len(queue) > 0; queue = queue[1:] {
+		for queue := []visit{{tracedPackage: root}}; len(queue) > 0; queue = queue[1:] {
 			for _, r := range queue[0].directNeeds() {
 				if covered[r.risk] {
 					continue
 				}
 				covered[r.risk] = true
 				provider := slices.MaxFunc(r.providers, byLifetime)
-				if lifetime(provider) < lifetime(root) {
-					lifetimes[provider.id] = lifetime(root)
-					queue = append(queue, provider)
+				if lifetime(provider) < ownLifetimes[root] {
+					lifetimes[provider.id] = ownLifetimes[root]
+					queue = append(queue, queue[0].next(provider))
 				}
 			}
 		}

@@ -15,13 +15,13 @@ import (
 type Pins struct {
 	views    Views
 	settings catalog.Settings
-	releases map[pins.Version]*pins.Members
+	releases map[pins.Version]catalog.PinnedRelease
 	tagged   map[string]map[string][]catalog.Package // by product and version key; only below feature level 17, which has no index
 }
 
 // Pins returns the pins that result from the tag patterns in settings.
 func (views Views) Pins(settings catalog.Settings) *Pins {
-	return &Pins{views: views, settings: settings, releases: map[pins.Version]*pins.Members{}, tagged: map[string]map[string][]catalog.Package{}}
+	return &Pins{views: views, settings: settings, releases: map[pins.Version]catalog.PinnedRelease{}, tagged: map[string]map[string][]catalog.Package{}}
 }
 
 // Of describes the pin of a package, or returns "" if it has none.
@@ -59,39 +59,51 @@ func (ps *Pins) Describe(p catalog.Package) (catalog.Package, error) {
 
 // Exclusion returns why a package is not part of the pinned release of its version.
 func (ps *Pins) Exclusion(p catalog.Package) (exclusion catalog.Exclusion, err error) {
-	members, err := ps.membersOf(p)
-	if err != nil || !members.Release.IsPinned() {
-		return catalog.ExcludedNoRelease, err
-	}
-	err = ps.views.read(func(tx *bolt.Tx) error {
-		exclusion = members.ExclusionOf(tx, p)
-		return nil
-	})
-	return exclusion, err
+	release, err := ps.Release(p)
+	return release.ExclusionOf(p), err
 }
 
 // Release returns the pinned release of a package's version, which need not include the package.
 func (ps *Pins) Release(p catalog.Package) (catalog.PinnedRelease, error) {
-	members, err := ps.membersOf(p)
-	return members.Release, err
-}
-
-func (ps *Pins) membersOf(p catalog.Package) (*pins.Members, error) {
 	version := pins.VersionOf(p)
-	if members, known := ps.releases[version]; known {
-		return members, nil
+	if release, known := ps.releases[version]; known {
+		return release, nil
 	}
-	members, hasIndex := &pins.Members{}, ps.views.head().PinsSince > 0
+	hasIndex := ps.views.head().PinsSince > 0
 	err := ps.views.read(func(tx *bolt.Tx) error {
 		if hasIndex {
-			members.Release = version.Load(tx, ps.settings)
+			ps.releases[version] = version.Load(tx, ps.settings, pins.Current)
 		} else {
-			members.Release = version.WithTags(tx, ps.settings, catalog.PinnedRelease{}, ps.searchTagged(tx, version))
+			ps.releases[version] = version.WithTags(tx, ps.settings, catalog.PinnedRelease{}, ps.searchTagged(tx, version), pins.Current)
 		}
-		ps.releases[version] = members
 		return nil
 	})
-	return members, err
+	return ps.releases[version], err
+}
+
+// Level18Removal predicts how a cluster at feature level 18 would take a package out of its release. At that level, the state machine
+// does not know all members. So it may leave the package in the release, or end the release although it has other members.
+func (ps *Pins) Level18Removal(p catalog.Package) (isIgnored, endsForOthers bool, err error) {
+	release, err := ps.Release(p)
+	if err != nil || release.ExclusionOf(p) != catalog.NotExcluded {
+		return false, false, err
+	}
+	err = ps.views.read(func(tx *bolt.Tx) error {
+		version := pins.VersionOf(p)
+		applied := pins.Members{Release: version.Load(tx, ps.settings, pins.Level18), Rule: pins.Level18}
+		isIgnored = !applied.Includes(tx, p)
+		for other := range version.Packages(tx) {
+			if other.ID == p.ID || release.ExclusionOf(other.Package) != catalog.NotExcluded {
+				continue
+			}
+			endsForOthers = !applied.Includes(tx, other.Package)
+			if !endsForOthers {
+				break
+			}
+		}
+		return nil
+	})
+	return isIgnored, endsForOthers, err
 }
 
 func (ps *Pins) searchTagged(tx *bolt.Tx, version pins.Version) []catalog.Package {
@@ -117,7 +129,7 @@ func (ps *Pins) Reload(p catalog.Package) (changed bool, err error) {
 		return false, nil
 	}
 	now, err := ps.Release(p)
-	return !now.Equal(before.Release), err
+	return !now.Equal(before), err
 }
 
 // PackagesOfVersion returns the packages of a version in any state, oldest first. key is a catalog.VersionKey. It ignores the scope.

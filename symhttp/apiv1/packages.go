@@ -42,7 +42,7 @@ func Packages(node PackageTable) symhttp.Group {
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
 		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "permanently delete a package and its files"),
 		symhttp.Post("/api/v1/packages/*/pin", pusher, symhttp.AuditBody, withReason(node.PinPackage), "pin a package, so that it cannot be deleted").NonDestructive(),
-		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UnpinPackage)), "unpin a package, so that it can be deleted"),
+		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(h.unpin, releaseParam), "unpin a package, so that it can be deleted"),
 		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "restore a deleted package"),
 		symhttp.Post("/api/v1/packages/*/retry", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.RetryPackage)), "validate a failed or stuck package again").NonDestructive(),
 	)
@@ -74,6 +74,20 @@ var failureParam = openapi.InQuery[bool]("failure", "include whether a failed pa
 // A failureFinder is a PackageTable that can also say what has become of a failed package.
 type failureFinder interface {
 	PackageFailure(ctx context.Context, p catalog.Package) (catalog.FailureState, error)
+}
+
+var releaseParam = openapi.InQuery[bool]("release", "the caller unpins all packages of the version, so this one may take others with it")
+
+// A releaseUnpinner is a PackageTable that treats the packages of a whole release differently.
+type releaseUnpinner interface {
+	UnpinWithRelease(ctx context.Context, id catalog.PackageID) error
+}
+
+func (h packages) unpin(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (symhttp.Done, error) {
+	if unpinner, ok := h.node.(releaseUnpinner); ok && rq.QueryArgs().GetBool(releaseParam.Name) {
+		return symhttp.Done{}, unpinner.UnpinWithRelease(ctx, id)
+	}
+	return symhttp.Done{}, h.node.UnpinPackage(ctx, id)
 }
 
 // showPackage only includes the platforms, the protection and the failure state on request, because finding them requires reading the package's file list.

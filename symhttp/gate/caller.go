@@ -36,7 +36,7 @@ func WithCaller(ctx context.Context, rc *fasthttp.RequestCtx) context.Context {
 func (g *Gate) origin(rc *fasthttp.RequestCtx) catalog.Origin {
 	self := api.ParseClientInfo(string(rc.Request.Header.Peek(api.HeaderClient)))
 	o := catalog.Origin{User: self.User, Host: self.Host, Job: self.Job, Pipeline: self.Pipeline, Repository: self.Repository, Checkout: self.Checkout,
-		JobName: self.JobName, Run: self.Run, Commit: self.Commit}
+		JobName: self.JobName, Run: self.Run, Commit: self.Commit, Branch: self.Branch, DefaultBranch: self.DefaultBranch, Proposed: self.Proposed}
 	if from, _ := g.proxies.Client(rc); from.IsValid() {
 		o.Addr = from.String()
 	}

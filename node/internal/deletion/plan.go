@@ -41,8 +41,9 @@ type Decision struct {
 	Needs  []view.Need // of pinned packages
 	UsedBy *view.Need  // of a package that retention keeps for now
 
-	state   catalog.State
-	verdict uint64
+	state    catalog.State
+	verdict  uint64
+	doubtful bool // its release keeps it, although Git names another commit
 }
 
 // Protected reports whether a pin protects the package.
@@ -99,6 +100,11 @@ func (p *Plan) Examine(pkg catalog.Package) (*Decision, error) {
 		if !useful {
 			d.Pin = ""
 		}
+		release, err := p.pins.Release(pkg)
+		if err != nil {
+			return nil, err
+		}
+		d.doubtful = !release.IsOwnBuild(pkg)
 	}
 	d.Keep = d.OwnPin || (d.Pin != "" && p.mode != ByID)
 	return d, nil
@@ -152,9 +158,9 @@ func (p *Plan) Decide(ctx context.Context) error {
 }
 
 func (p *Plan) decideForRetention(ctx context.Context) error {
-	// Older versions deleted unpinned packages of a release, and so kept other copies of their files. To delete none of those after
+	// Older versions deleted some packages that a release now keeps, and so kept other copies of their files. To delete none of those after
 	// an upgrade, providers are first chosen as if these packages were deleted.
-	oldMembers := p.selectIDs(func(d *Decision) bool { return d.Keep && p.fsm.PredatesPins(d.verdict) })
+	oldMembers := p.selectIDs(func(d *Decision) bool { return d.Keep && (d.doubtful || p.fsm.PredatesPins(d.verdict)) })
 	needs, err := p.fsm.Trace(ctx, slices.Concat(p.Removed(), oldMembers), view.TraceCandidates)
 	if err != nil {
 		return err

@@ -71,5 +71,6 @@ func (p *Plan) eachFile(id catalog.PackageID, visit func(namedFile)) error {
 
 // IsHeld reports whether a protected package stays in the trash beyond the usual time if it is deleted by ID.
 func (p *Plan) IsHeld(d *Decision) bool {
-	return d.state != catalog.StateFailed && p.fsm.FeatureLevel() >= raftfsm.FeaturePins
+	mayLeaveRelease := d.doubtful && len(d.Needs) == 0 && p.fsm.FeatureLevel() < raftfsm.FeatureRecords
+	return d.state != catalog.StateFailed && !mayLeaveRelease && p.fsm.FeatureLevel() >= raftfsm.FeaturePins
 }

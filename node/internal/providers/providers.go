@@ -81,7 +81,7 @@ func (s *search) run(ctx context.Context, packages []catalog.PackageID) error {
 			return err
 		}
 	}
-	dependencies, err := s.all.Dependencies(s.version.product, s.version.key)
+	dependencies, err := s.all.DependenciesKeptBy(s.version.product, s.version.key, func(p catalog.Package) bool { return s.included[p.ID] })
 	if err != nil {
 		return err
 	}

@@ -237,3 +237,24 @@ func describe(list []catalog.Acceptance, reason string) string {
 	}
 	return access.Redact(text)
 }
+
+// Alerts returns which builds of a product can turn red.
+func (s *Service) Alerts(ctx context.Context, product string) (api.ReleaseAlerts, error) {
+	if _, err := s.Acceptances(ctx, product); err != nil { // the same products are visible
+		return api.ReleaseAlerts{}, err
+	}
+	row, err := s.fsm.ProductRow(product)
+	return api.ReleaseAlerts{Product: product, IgnoreMainGaps: row.IgnoresMainGaps}, err
+}
+
+// SetAlerts changes that. The caller must have checked the permission to push the product.
+func (s *Service) SetAlerts(ctx context.Context, q api.ReleaseAlerts) (api.ReleaseAlerts, error) {
+	if _, err := s.Alerts(ctx, q.Product); err != nil {
+		return q, err
+	}
+	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureRecords); err != nil {
+		return q, fmt.Errorf("changing a product's alerts %w", err)
+	}
+	_, err := s.cluster.Propose(ctx, raftfsm.SetGapAlerts{Product: q.Product, Off: q.IgnoreMainGaps})
+	return q, err
+}

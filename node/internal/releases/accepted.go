@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 )
 
 // An acceptanceIndex holds a product's acceptances in a form that makes it cheap to look up the one for a gap.
@@ -127,16 +128,16 @@ func isSameLoss(a *catalog.Acceptance, g gap, version string) bool {
 	if g.after == "" {
 		return a.After == "" || g.kind != api.GapNotPushed // a program that was removed must not be shipped
 	}
-	in, after := parseRank(a.Version), parseRank(g.after)
-	if in.channel != "" && in.channel != parseRank(version).channel { // nightly builds often have fewer platforms
+	in, after := numbering.Parse(a.Version), numbering.Parse(g.after)
+	if in.Channel != "" && in.Channel != numbering.Parse(version).Channel { // nightly builds often have fewer platforms
 		return false
 	}
-	lostBeforeAcceptance := a.After != "" && after.isComparable(in) && after.compare(in) < 0
+	lostBeforeAcceptance := a.After != "" && after.IsComparable(in) && after.Compare(in) < 0
 	return a.After == g.after || lostBeforeAcceptance
 }
 
 // isUpTo reports whether version equals last or is known to be lower.
 func isUpTo(version, last string) bool {
-	v, l := parseRank(version), parseRank(last)
-	return version == last || (v.isComparable(l) && v.compare(l) < 0)
+	v, l := numbering.Parse(version), numbering.Parse(last)
+	return version == last || (v.IsComparable(l) && v.Compare(l) < 0)
 }

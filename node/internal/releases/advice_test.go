@@ -33,7 +33,7 @@ func TestAdviceOnPinnedFailure(t *testing.T) {
 	failed := w.push("app", "1 failed a test tag=v1")
 	good := w.push("app", "1 good a")
 	id := string(failed)
-	w.wantCommands(t, "app", "1", "package show "+id, "package unpin "+id, "package delete "+id)
+	w.wantCommands(t, "app", "1", "package show "+id, "package unpin "+id, "package delete "+id, "package unpin app 1")
 	w.Apply(raftfsm.PinPackage{Package: failed})
 	w.Apply(raftfsm.DeletePackage{Package: failed})
 	r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: "app", Version: "1"})

@@ -9,13 +9,14 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/numbering"
 )
 
 // An ancestry decides which versions a scoped acceptance applies to. It caches its results for one request.
 type ancestry struct {
 	product     string
 	withLineage func(func(*lineage)) error
-	accepting   map[string]rank            // versions with scoped acceptances
+	accepting   map[string]numbering.Rank  // versions with scoped acceptances
 	ancestors   map[string][]string        // for each version, the sorted accepting versions among itself and its ancestors
 	unpushed    map[string]catalog.Package // for versions that may have no package yet
 	err         error                      // the first catalog error
@@ -23,12 +24,12 @@ type ancestry struct {
 
 // newAncestry returns an ancestry for the versions in which scoped acceptances were made. Ancestors are computed on demand.
 func (s *Service) newAncestry(ctx context.Context, product string, all []catalog.Acceptance) *ancestry {
-	x := &ancestry{product: product, accepting: map[string]rank{}, ancestors: map[string][]string{}, unpushed: map[string]catalog.Package{}}
+	x := &ancestry{product: product, accepting: map[string]numbering.Rank{}, ancestors: map[string][]string{}, unpushed: map[string]catalog.Package{}}
 	x.withLineage = func(f func(*lineage)) error { return s.withLineage(ctx, product, f) }
 	for _, a := range all {
 		name := catalog.VersionKey(product, a.Version)
 		if _, known := x.accepting[name]; a.Scoped() && !known {
-			x.accepting[name] = timelineRank(name)
+			x.accepting[name] = numbering.ParseDescribed(name)
 		}
 	}
 	return x
@@ -53,40 +54,40 @@ func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
 	case g.after != "" && g.after != a.After && x.descends(catalog.VersionKey(x.product, g.after), in): // it returned, and was lost again
 		return false
 	}
-	before := timelineRank(catalog.VersionKey(x.product, a.After))
-	return !isNextFullRelease(timelineRank(version), x.accepting[in], before)
+	before := numbering.ParseDescribed(catalog.VersionKey(x.product, a.After))
+	return !isNextFullRelease(numbering.ParseDescribed(version), x.accepting[in], before)
 }
 
 // isNextFullRelease reports whether partial is a prerelease or hotfix, and v is a later release that must again include the files
 // that partial left out. before is the last version that included them.
-func isNextFullRelease(v, partial, before rank) bool {
-	if partial.isPrerelease() {
-		return !v.isPrerelease() || v.channel != partial.channel
+func isNextFullRelease(v, partial, before numbering.Rank) bool {
+	if partial.IsPrerelease() {
+		return !v.IsPrerelease() || v.Channel != partial.Channel
 	}
-	if before.isPrerelease() {
+	if before.IsPrerelease() {
 		return false
 	}
 	shared := 0 // leading numbers
-	for shared < len(partial.numbers) && partial.number(shared) == before.number(shared) {
+	for shared < len(partial.Numbers) && partial.Number(shared) == before.Number(shared) {
 		shared++
 	}
-	isHotfix := shared >= 2 || shared == len(partial.numbers)
-	return isHotfix && v.compareFirst(partial, shared) != 0
+	isHotfix := shared >= 2 || shared == len(partial.Numbers)
+	return isHotfix && v.CompareFirst(partial, shared) != 0
 }
 
 // describeReach says which versions new scoped acceptances apply to, and how to accept their files everywhere.
 func describeReach(q api.AcceptRequest, list []catalog.Acceptance) string {
-	accepting := timelineRank(catalog.VersionKey(q.Product, q.Version))
+	accepting := numbering.ParseDescribed(catalog.VersionKey(q.Product, q.Version))
 	var patterns []string
 	isPartial := false
 	for _, a := range list {
 		patterns = append(patterns, a.Pattern)
-		nextSeries := rank{scheme: dotted, stage: final, numbers: []int{accepting.number(0) + 1}}
-		isPartial = isPartial || (a.After != "" && isNextFullRelease(nextSeries, accepting, timelineRank(catalog.VersionKey(q.Product, a.After))))
+		nextSeries := numbering.Rank{Scheme: numbering.Dotted, Stage: numbering.Final, Numbers: []int{accepting.Number(0) + 1}}
+		isPartial = isPartial || (a.After != "" && isNextFullRelease(nextSeries, accepting, numbering.ParseDescribed(catalog.VersionKey(q.Product, a.After))))
 	}
 	reach := "This applies to " + q.Version + " and the versions that follow it, but not to "
 	switch {
-	case accepting.scheme != dotted:
+	case accepting.Scheme != numbering.Dotted:
 		reach += "versions that are numbered differently, such as tags and nightlies."
 	case isPartial:
 		reach += "the next full release."
@@ -123,7 +124,7 @@ func (x *ancestry) visit(l *lineage, name string) []string {
 	x.ancestors[name] = nil // versions without fixed baselines may form a cycle across naming schemes
 	v := l.find(name)
 	if p, ok := x.unpushed[name]; ok && v == nil {
-		first := pushOf(p, nil)
+		first := pushOf(p, &version{Rank: numbering.Parse(name)})
 		first.opened = math.MaxUint64
 		v = pendingVersion(name, *first)
 	}
@@ -143,7 +144,7 @@ func (x *ancestry) visit(l *lineage, name string) []string {
 // isBelowAll reports whether v is lower than every accepting version, so that the search can stop.
 func (x *ancestry) isBelowAll(v *version) bool {
 	for _, r := range x.accepting {
-		if v.scheme != r.scheme || v.compare(r) >= 0 {
+		if v.Scheme != r.Scheme || v.Compare(r) >= 0 {
 			return false
 		}
 	}

@@ -3,6 +3,7 @@ package releases
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 )
 
 // Red means that a release or the main branch needs action. This file decides that for the Overview page, the lists and notifications.
@@ -26,9 +28,26 @@ const (
 	concernsRelease
 )
 
+// alertFacts are what only alerts know about a push. They include what its CI system has reported without a label.
+type alertFacts struct {
+	branch     string
+	isProposed bool
+	isOnMain   bool
+}
+
+func alertFactsOf(row catalog.Package, version numbering.Rank) alertFacts {
+	origin := *cmp.Or(row.Origin, &catalog.Origin{})
+	facts := alertFacts{branch: cmp.Or(row.Labels[catalog.LabelBranch], origin.Branch), isProposed: row.IsProposed()}
+	facts.isOnMain = !facts.isProposed && (facts.branch == origin.DefaultBranch || isMainLine(row.Labels[catalog.LabelTag], facts.branch, version))
+	return facts
+}
+
+func (e *push) isOnMain() bool   { return e.alerts.isOnMain }
+func (e *push) isProposed() bool { return e.alerts.isProposed }
+
 func (v *version) concernOf(e *push) concern {
 	switch {
-	case v.release.IsPinned() && v.counts(e.id) && !e.proposed:
+	case v.release.IsPinned() && v.counts(e.id) && !e.isProposed():
 		return concernsRelease
 	case e.isOnMain():
 		return concernsMain
@@ -36,14 +55,48 @@ func (v *version) concernOf(e *push) concern {
 	return concernsNobody
 }
 
+// supersedes reports whether a release, once it is complete, ends the alerts for a push: an earlier one of its prereleases, or of a branch
+// that is named for it. about is the concern of the push.
+func (v *version) supersedes(e *push, about concern) bool {
+	earlier := e.version.Rank
+	isShipped := about == concernsRelease && !earlier.IsPrerelease()
+	isUnrelated := !earlier.SharesFlavor(v.Rank) || (earlier.Scheme == v.Scheme && (!earlier.IsComparable(v.Rank) || earlier.Compare(v.Rank) > 0))
+	if v.IsPrerelease() || isShipped || isUnrelated || e.id > v.pushes[len(v.pushes)-1].id {
+		return false
+	}
+	isOwnPrerelease := earlier.IsPrerelease() && earlier.Scheme == v.Scheme && earlier.CompareNumbers(v.Rank) == 0
+	return isOwnPrerelease || numbering.IsBranchFor(e.alerts.branch, v.Rank)
+}
+
+// isSuperseded reports whether a complete release has ended the alerts for a push.
+func (s *Service) isSuperseded(ctx context.Context, product string, e *push, about concern) (bool, error) {
+	const maxReleases = 3
+	if about == concernsNobody {
+		return false, nil
+	}
+	ctx = access.WithScope(ctx, catalog.Scope{}) // the release may use other products' files
+	var later []watch
+	err := s.withLineage(ctx, product, func(l *lineage) {
+		for v := range l.product.pinnedReleases() {
+			if len(later) < maxReleases && v.supersedes(e, about) {
+				later = append(later, s.newWatch(l, concernsRelease, []*version{v}))
+			}
+		}
+	})
+	checks := watchChecker{Service: s, product: product}
+	for _, w := range later {
+		if r, err := checks.check(ctx, w.builds[0]); err != nil || len(r.Gaps) == 0 {
+			return err == nil, err
+		}
+	}
+	return false, err
+}
+
 // attention decides about a fault that another job may still correct until due.
 func (c concern) attention(due time.Time) api.Attention {
 	inProgress := time.Now().Before(due)
 	return api.Attention{InProgress: inProgress, NeedsAction: !inProgress && c != concernsNobody}
 }
-
-// ofFailure decides about a failed push, for which there is nothing to wait.
-func (c concern) ofFailure() api.Attention { return c.attention(time.Time{}) }
 
 // dueTime returns until when a gap of a build may be closed by its other jobs.
 func dueTime(g api.ReleaseGap, started time.Time) time.Time {
@@ -61,12 +114,36 @@ func (s *Service) FailureNeedsAction(ctx context.Context, p catalog.Package) (ne
 	if err := s.refresh(ctx, p.ID); err != nil {
 		return false, err
 	}
+	var failed *push
+	about := concernsNobody
 	err = s.withProduct(ctx, p.Product, func(product *product) {
-		if found := after(product.pushes, p.ID); len(found) > 0 && found[0].id == p.ID {
-			needsAction = found[0].version.concernOf(found[0]).ofFailure().NeedsAction
+		if failed = find(product.pushes, p.ID); failed != nil {
+			about = failed.version.concernOf(failed)
 		}
 	})
-	return needsAction, err
+	if err != nil || about == concernsNobody {
+		return false, err
+	}
+	isSuperseded, err := s.isSuperseded(ctx, p.Product, failed, about)
+	return !isSuperseded, err
+}
+
+// CountRed returns the number of versions that need action.
+func (s *Service) CountRed(ctx context.Context) (int, error) {
+	failures, failuresErr := s.openFailures(ctx) // UnfixedFailures has only some
+	listed, listErr := s.UnfixedFailures(ctx)
+	red := map[buildName]bool{}
+	for _, f := range failures {
+		if f.needsAction {
+			red[buildName{f.Product, f.version}] = true
+		}
+	}
+	for _, r := range listed.Releases {
+		if r.NeedsAction {
+			red[buildName{r.Product, catalog.VersionKey(r.Product, r.Version)}] = true
+		}
+	}
+	return len(red), errors.Join(failuresErr, listErr)
 }
 
 // UnfixedFailures returns the failed pushes that are not fixed yet, and the watched versions that have gaps.
@@ -119,7 +196,7 @@ func (s *Service) alertsOf(ctx context.Context, product, only string) (alerts, e
 	}
 	for _, f := range failures {
 		if f.needsAction && !f.isLeftOut {
-			found.byVersion[f.version] = concernsMain.ofFailure()
+			found.byVersion[f.version] = api.Attention{NeedsAction: true}
 		}
 	}
 	checks := watchChecker{Service: s, product: product}
@@ -128,9 +205,18 @@ func (s *Service) alertsOf(ctx context.Context, product, only string) (alerts, e
 		if err != nil {
 			return found, err
 		}
-		newest := &w.builds[0].selection[0]
+		newest := &w.builds[0].selection.version
+		if row.Gaps > 0 {
+			isSuperseded, err := s.isSuperseded(ctx, product, newest.pushes[len(newest.pushes)-1], w.concern)
+			if err != nil {
+				return found, err
+			}
+			if isSuperseded {
+				continue
+			}
+		}
 		if hasFailure(newest) && w.leftOutOf == nil {
-			row.Attention = concernsMain.ofFailure()
+			row.Attention = api.Attention{NeedsAction: true}
 		}
 		if w.leftOutOf == nil && !found.byVersion[newest.name].NeedsAction {
 			found.byVersion[newest.name] = row.Attention

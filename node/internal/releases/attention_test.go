@@ -40,7 +40,11 @@ func (w *world) red(t *testing.T, product string) (versions []string) {
 		}
 	}
 	slices.Sort(versions)
-	return slices.Compact(versions)
+	versions = slices.Compact(versions)
+	if count, err := w.CountRed(access.WithScope(t.Context(), catalog.Scope{Products: []string{product}})); count != len(versions) || err != nil {
+		t.Errorf("CountRed = %d, %v, but %q are red", count, err, versions)
+	}
+	return versions
 }
 
 // TestWhatTurnsRed plays histories in which "7h" lets time pass, and "= VERSIONS" expects what is red.
@@ -66,12 +70,37 @@ func TestWhatTurnsRed(t *testing.T) {
 		"1.0 good a tag=v1.0 commit=aaaaaaa, 1.0 good a- branch=main commit=bbbbbbb, = 1.0, 1.0 good a branch=main commit=ccccccc, =",
 		"1.0 good a tag=v1.0 commit=aaaaaaa, 1.0 failed a branch=main commit=bbbbbbb, = 1.0, 1.0 good a branch=main commit=ccccccc, =",
 		"1.0 good a tag=v1.0, 1.0 deleted b, = 1.0",
+		"1.0 good a tag=v1.0 HEAD=aaaaaaa, 1.0 failed a b branch=topic HEAD=bbbbbbb, 7h, =",
+
+		// Main is known by its name, or from the CI system.
+		"1 failed a branch=support-arm64, 2 failed a branch=release-notes, 3 failed a branch=python3.12, 4 failed a BRANCH=topic, =",
+		"1 failed a branch=devel DEFAULT=devel, 2 failed b branch=3.1.x DEFAULT=devel, 3 failed c branch=topic DEFAULT=devel, = 1 2",
+		"1 failed a PROPOSED=1, =, 2 failed a, = 2, 3 good a PROPOSED=1, = 2, 4 good a, =",
+		"1 failed a branch=main, 2 good a branch=main PROPOSED=1, = 1",
+		"1.0 good a tag=v1.0, 1.0 good b- PROPOSED=1, 1.0 failed c PROPOSED=1, 7h, =",
+		"1.0 failed a tag=v1.0, 1.0 good a PROPOSED=1, = 1.0",
+
+		// A complete release ends earlier alerts.
+		"2.0-rc.1 failed a tag=v2.0-rc.1, 2.0-rc.2 good a- tag=v2.0-rc.2, 57 failed a branch=release/2.0, = 2.0-rc.1 2.0-rc.2 57, 2.0 good a tag=v2.0, 7h, =",
+		"2.0-rc.1 failed a tag=v2.0-rc.1, 2.0 good a- tag=v2.0, = 2.0 2.0-rc.1, 2.0 good a tag=v2.0, =",
+		"2.0-beta.1 good a- branch=release/2.0, = 2.0-beta.1, 2.0 good a tag=v2.0, =, 2.0.1-beta.1 failed a branch=release/2.0, = 2.0.1-beta.1",
+		"2.1-rc.1 failed a tag=v2.1-rc.1, 2.1-beta.1 failed b branch=2.x, 2.0 good a tag=v2.0, = 2.1-beta.1 2.1-rc.1",
+		"2.0.0 failed a tag=v2.0.0 branch=release/2.0, 2.0.1 good a tag=v2.0.1, = 2.0.0",
+
+		// The alerts for gaps on main are off.
+		first + "off, 2 good a branch=main, 7h, 3 good b- branch=main, 7h, =, on, = 3",
+		first + "off, 2 failed a branch=main, = 2",
+		"1.0 good a b tag=v1.0, off, 1.1 good a tag=v1.1, 7h, = 1.1",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorldWithPins(t, raftfsm.MaxFeature)
 			for i, step := range strings.Split(history, ", ") {
 				if pause, err := time.ParseDuration(step); err == nil {
 					time.Sleep(pause)
+					continue
+				}
+				if step == "on" || step == "off" {
+					w.SetAlerts(t.Context(), api.ReleaseAlerts{Product: "app", IgnoreMainGaps: step == "off"})
 					continue
 				}
 				if !strings.HasPrefix(step, "=") {

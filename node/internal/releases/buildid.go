@@ -52,6 +52,8 @@ type buildKey struct {
 	buildID symid.BuildID
 }
 
+func (g *program) build() buildKey { return buildKey{g.main.id, g.main.buildID} }
+
 // buildKeyFunc returns a function that gives the same key to all files of one build. The key includes the build ID only if several
 // builds in packages share the debug ID. A file with an unknown build ID is then paired with none of them.
 func buildKeyFunc(packages ...*content) func(*part) buildKey {

@@ -13,7 +13,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
@@ -24,12 +26,11 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		return api.Release{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
 	}
 	behind := s.behind(ctx)
-	var selected selection
+	var selected *selection
 	var pinned, unpinned []catalog.PackageID
 	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
-		selected, err = s.selectVersions(products, q)
-		if err == nil { // the selection may omit packages
-			pinned, unpinned = s.splitByPin(products[q.Product].byName[selected[0].name])
+		if selected, err = s.selectVersions(products, q); err == nil {
+			pinned, unpinned = s.splitByPin(&selected.version)
 		}
 		return err
 	})
@@ -39,8 +40,8 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	if err != nil {
 		return api.Release{}, err
 	}
-	isPinned := selected[0].release.IsPinned()
-	if err := s.detectOtherBuild(ctx, &selected[0], q); err != nil {
+	isPinned := selected.release.IsPinned()
+	if err := s.matchShipment(ctx, selected, q); err != nil {
 		return api.Release{}, err
 	}
 	known, err := s.recordsOf(ctx, q.Product)
@@ -55,11 +56,14 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	r.Pinned, r.Unpinned, r.PinnedRelease = pinned, unpinned, isPinned
 	isPlainCheck := len(q.Shipped) == 0 && len(q.Ignore) == 0 && q.Previous == ""
 	if isPlainCheck && len(r.Gaps) > 0 {
-		if r.Attention, err = s.attentionOf(ctx, q.Product, selected[0].name); err != nil {
+		if r.Attention, err = s.attentionOf(ctx, q.Product, selected.name); err != nil {
 			return api.Release{}, err
 		}
 	}
-	err = s.addPackages(&r, selected[0].pushes)
+	if err := s.noteOtherCommits(ctx, &r, &selected.version); err != nil {
+		return api.Release{}, err
+	}
+	err = s.addPackages(&r, selected.pushes)
 	return r, err
 }
 
@@ -99,140 +103,16 @@ func checkRequest(q api.ReleaseRequest) error {
 	return checkPatterns("ignore", q.Ignore)
 }
 
-// A selection has copies of the version to check, and then of its baselines. They share their lists, which never change.
-type selection []version
-
-func newSelection(v *version, baselines []*version) (s selection) {
-	for _, v := range append([]*version{v}, baselines...) {
-		s = append(s, version{name: v.name, rank: v.rank, pushes: v.pushes, all: v.all, release: v.release})
-	}
-	return s
-}
-
-// work estimates the cost of a check, in rows of files.
-func (s selection) work() (rows int) {
-	for _, v := range s {
-		for _, p := range v.pushes[max(0, len(v.pushes)-maxPackages-1):] {
-			rows += 3 + p.files
-		}
-	}
-	return rows
-}
-
-func (s *Service) selectVersions(products map[string]*product, q api.ReleaseRequest) (selection, error) {
-	p, err := findProduct(products, q.Product)
-	if err != nil {
-		return nil, err
-	}
-	v, err := p.findVersion(q.Version)
-	switch {
-	case err != nil:
-		return nil, err
-	case q.Previous == "":
-		l := s.lineageOf(p)
-		selected := l.selection(v)
-		return selected, l.err
-	case q.Previous == api.NoPrevious:
-		return newSelection(v, nil), nil
-	}
-	previous, err := p.findVersion(q.Previous)
-	if err != nil {
-		return nil, err
-	}
-	if !previous.isGood() {
-		return nil, fmt.Errorf("cannot compare with version %s because it has no good package: %w", q.Previous, catalog.ErrInvalid)
-	}
-	return newSelection(v, []*version{previous}), nil
-}
-
-// A release has the packages of a version, the oldest first.
-type release struct {
-	name                   string
-	version                *version
-	all                    []*content // in any state
-	good, deleted, running []*content
-	failures               []*failure // that are not fixed
-	builds                 []*program // of the good packages
-	programs               []*program // the builds that are neither replaced nor runtimes
-	lasting                []catalog.LastingGap
-}
-
-var errTooLarge = fmt.Errorf("more than %d packages or %d binaries and debug files", maxPackages, maxParts)
-
-// loadAll loads versions with their lasting gaps. l is nil if the request names the previous version. After an error, it returns
-// the versions loaded so far.
-func (s *Service) loadAll(ctx context.Context, selected selection, l *gapHistory) (all []*release, err error) {
-	for _, v := range selected {
-		r, err := s.load(ctx, v)
-		if errors.Is(err, errTooLarge) {
-			err = fmt.Errorf("version %s contains %w", v.spelling(), err)
-		}
-		if err == nil && l != nil {
-			r.lasting, err = l.gapsOf(v.name)
-		}
-		if err != nil {
-			return all, err
-		}
-		all = append(all, r)
-	}
-	if selected[0].fixed != nil {
-		err = s.addDeletedPrograms(l.product, selected[1:], all[1:])
-	}
-	return all, err
-}
-
-func (s *Service) load(ctx context.Context, v version) (*release, error) {
-	if len(v.pushes) > maxPackages {
-		return nil, errTooLarge
-	}
-	r, parts := &release{name: v.spelling(), version: &v}, 0
-	for _, e := range v.pushes {
-		c, err := s.content(ctx, e.id)
-		switch {
-		case errors.Is(err, catalog.ErrNotFound): // it expired long ago
-			continue
-		case err != nil:
-			return nil, err
-		}
-		parts += len(c.parts)
-		if parts > maxParts {
-			return nil, errTooLarge
-		}
-		r.add(c)
-	}
-	r.builds = slices.DeleteFunc(join(r.good), (*program).needsNoLines)
-	r.keepOwnBuilds()
-	r.programs = slices.DeleteFunc(slices.Clone(r.builds), (*program).isUncounted)
-	return r, nil
-}
-
-func (r *release) add(c *content) {
-	r.all = append(r.all, c)
-	switch c.State {
-	case catalog.StateGood:
-		r.good = append(r.good, c)
-		r.failures = slices.DeleteFunc(r.failures, func(f *failure) bool { return r.version.mayReplace(c, f.content) && f.fixWith(c) && f.fixed })
-	case catalog.StateFailed, catalog.StateStuck, catalog.StateExpired:
-		f := newFailure(c)
-		r.failures = append(slices.DeleteFunc(r.failures, f.repeats), f)
-	case catalog.StateOpen, catalog.StateCommitted:
-		r.running = append(r.running, c)
-	case catalog.StateTrashed:
-		if c.Previous == catalog.StateGood {
-			r.deleted = append(r.deleted, c)
-		}
-	}
-}
-
 // A checker finds the gaps of one version.
 type checker struct {
 	*release
 	*report
 	comparison
+	shipment  shipment
 	counts    *nameCounts       // of programs; see countSameName
 	withLines map[string]string // path inside its archive of a program with lines, by PLATFORM/NAME
 	unchanged []*program        // shipped programs whose symbols are in another version
-	rejected  map[string]bool   // IDs of shipped programs that are the wrong build
+	rejected  map[buildKey]bool // shipped programs that are the wrong build
 	err       error             // the first error of the catalog
 
 	fsm view.Views // what the request may read
@@ -253,7 +133,7 @@ func (s *Service) recordsOf(ctx context.Context, product string) (records, error
 	return records{l, accepted}, err
 }
 
-func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRequest, known records) (api.Release, error) {
+func (s *Service) check(ctx context.Context, selected *selection, q api.ReleaseRequest, known records) (api.Release, error) {
 	out := newReport(q, known.accepted)
 	if q.Previous != "" {
 		known.gapHistory = nil
@@ -264,7 +144,7 @@ func (s *Service) check(ctx context.Context, selected selection, q api.ReleaseRe
 	return out.finish(), known.accepted.ancestry.err
 }
 
-func (s *Service) fillReport(ctx context.Context, selected selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
+func (s *Service) fillReport(ctx context.Context, selected *selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
 	switch err := s.findGaps(ctx, selected, q, l, out); {
 	case errors.Is(err, errTooLarge):
 		out.addGap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Give each build its own version when you push it."}, "")
@@ -275,28 +155,28 @@ func (s *Service) fillReport(ctx context.Context, selected selection, q api.Rele
 	return nil
 }
 
-func (s *Service) findGaps(ctx context.Context, selected selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
+func (s *Service) findGaps(ctx context.Context, selected *selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
 	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	if q.Product == catalog.SystemProduct && q.Previous == "" { // its versions are different systems
-		selected = selected[:1]
+		selected = &selection{version: selected.version, shipment: selected.shipment}
 	}
 	all, err := s.loadAll(ctx, selected, l)
 	if len(all) > 0 && len(q.Shipped) > 0 { // dependencies need protection even if a baseline is too large to check
-		found, err := s.findDependencies(ctx, q, all[0])
+		found, err := s.findDependencies(ctx, q, all[0], selected.shipment)
 		if err != nil {
 			return err
 		}
 		out.addDependencies(found)
-		out.noteOtherBuild(selected[0].otherBuild)
+		out.noteOtherBuild(selected.shipment.otherBuild)
 	}
 	if err != nil {
 		return err
 	}
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: all[0], report: out}
+	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: all[0], report: out, shipment: selected.shipment}
 	c.listBaselines(all[1:])
 	c.comparison = c.compareWith(all[1:], c.programs)
 	c.ignoreByLabels()
@@ -320,9 +200,7 @@ func (s *Service) findGaps(ctx context.Context, selected selection, q api.Releas
 
 func (c *checker) ignoreByLabels() {
 	for _, p := range c.good {
-		if c.version.isOwnBuild(p) {
-			c.ignore(strings.Split(p.Labels[catalog.LabelIgnore], ","))
-		}
+		c.ignore(strings.Split(p.Labels[catalog.LabelIgnore], ","))
 	}
 }
 
@@ -338,16 +216,19 @@ func (c *checker) isExcludedPullRequest(p catalog.Package) bool {
 }
 
 // checkSpellings notes the names that are joined, and a previous version that may be this one under another name.
-func (c *checker) checkSpellings(selected selection) {
-	v, names := selected[0], map[string]bool{}
+func (c *checker) checkSpellings(selected *selection) {
+	v, names := selected.version, map[string]bool{}
 	for _, e := range v.pushes {
 		names[e.spelling] = true
 	}
 	if len(names) > 1 {
 		c.addNote(gap{kind: api.GapSpelling, text: "Packages pushed as " + strings.Join(slices.Sorted(maps.Keys(names)), " and ") + " count as one version."}, "")
 	}
-	if len(selected) > 1 && v.scheme != unordered && v.stage != suffixed && v.channel == "" && v.compare(selected[1].rank) == 0 {
-		c.addNote(gap{kind: api.GapSpelling, text: v.spelling() + " and " + selected[1].spelling() +
+	if len(selected.baselines) == 0 || v.Scheme == numbering.Unordered || v.Stage == numbering.Suffixed || v.Channel != "" {
+		return
+	}
+	if previous := selected.baselines[0]; v.Compare(previous.Rank) == 0 {
+		c.addNote(gap{kind: api.GapSpelling, text: v.spelling() + " and " + previous.spelling() +
 			" count as two versions. If they are the same version, spell it the same way in all jobs."}, "")
 	}
 }
@@ -402,7 +283,8 @@ func (c *checker) adviceOnFailure(id catalog.PackageID) string {
 	}
 	advice += fmt.Sprintf("run `symkeep package unpin %s` and then `symkeep package delete %[1]s` with the pusher role.", id)
 	if c.fsm.FeatureLevel() >= raftfsm.FeaturePins {
-		advice += " Unpinning by ID leaves the rest of the release pinned."
+		advice += " Unpinning by ID leaves the rest of the release pinned. If you have given up the whole version, run `symkeep package unpin " +
+			render.CommandLine(p.Product, p.Version) + "` instead."
 	}
 	return advice
 }
@@ -492,8 +374,7 @@ const adviceOnVendors = " For third-party files, accept the gap."
 // libraries only get a note.
 func (c *checker) reportMissingLines(g *program) {
 	x, old := g.linesGap(), c.before[g]
-	isShipped := g.main.from.ID == ""
-	x.old = isShipped || (old != nil && !old.remembered && c.linesOf(old) == nil)
+	x.old = g.main.from.isShipped() || (old != nil && !old.remembered && c.linesOf(old) == nil)
 	if withMoreLines := c.withMoreLines[g]; withMoreLines != nil {
 		x.after = withMoreLines.main.from.Version
 	}
@@ -550,7 +431,7 @@ func (c *checker) linesOf(g *program) (best *part) {
 	for _, p := range g.parts {
 		// Debuggers request a PDB by the name in the image, which the PDB is only sure to have if it came with the image.
 		named := p.from == g.main.from || p.key.Kind != symid.KindPDB || !g.main.warned
-		if p.from.ID != "" && named && c.hasLines(p) && (best == nil || p.sources) {
+		if !p.from.isShipped() && named && c.hasLines(p) && (best == nil || p.sources) {
 			best = p
 		}
 	}

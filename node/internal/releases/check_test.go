@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/numbering"
 	"symkeep/node/cluster/clustertest"
 	"symkeep/raftfsm"
 )
@@ -48,7 +50,7 @@ func (w *world) elf(name string) catalog.File {
 		f.IDs = nil
 	}
 	if measured {
-		f.Coverage = catalog.Coverage{Code: 100_000, Lines: 1000 * uint64(numbersIn(share)[0])}
+		f.Coverage = catalog.Coverage{Code: 100_000, Lines: 1000 * uint64(numbering.NumbersIn(share)[0])}
 	}
 	if strings.HasSuffix(name, ".debug") {
 		f.Keys[0].Artifact = symid.Debuginfo
@@ -56,7 +58,8 @@ func (w *world) elf(name string) catalog.File {
 	return f
 }
 
-// push adds a package from a text with its version, state, files and labels. JOB=NAME/RUN is its origin, and HEAD=HASH its inferred commit.
+// push adds a package from a text with its version, state, files and labels. Names in upper case set its origin: JOB=NAME/RUN, HEAD for its
+// inferred commit, BRANCH, DEFAULT and PROPOSED.
 func (w *world) push(product, text string) catalog.PackageID {
 	w.at = w.at.Add(time.Second)
 	fields, labels := strings.Fields(text), map[string]string{}
@@ -96,9 +99,8 @@ func (w *world) addPackage(product, version, state string, labels map[string]str
 		keys.Reports = append(keys.Reports, catalog.FileReport{No: no, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs, Quality: f.Quality, Coverage: f.Coverage, Keys: []catalog.RankedKey{{Key: f.Keys[0], Rank: 5}}})
 	}
 	job, run, _ := strings.Cut(labels["JOB"], "/")
-	origin := &catalog.Origin{JobName: job, Run: run, Commit: labels["HEAD"]}
-	delete(labels, "JOB")
-	delete(labels, "HEAD")
+	origin := &catalog.Origin{JobName: job, Run: run, Commit: labels["HEAD"], Branch: labels["BRANCH"], DefaultBranch: labels["DEFAULT"], Proposed: labels["PROPOSED"] != ""}
+	maps.DeleteFunc(labels, func(name, _ string) bool { return name == strings.ToUpper(name) })
 	w.Apply(raftfsm.OpenPackage{ID: id, Origin: origin, IdempotencyKey: string(id), Product: product, Version: version, Labels: labels, LeaseMillis: 1000})
 	w.Apply(add)
 	verdict := raftfsm.RecordVerdict{Package: id, Files: len(add.Files)}

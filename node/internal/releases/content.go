@@ -50,6 +50,17 @@ type part struct {
 	published      bool // it has the finding validate.CodePublished
 }
 
+// shippedPrograms returns the programs in files that a client has read.
+func shippedPrograms(version string, files []catalog.File) []*program {
+	return newContent(catalog.Package{Version: version}, files).programs()
+}
+
+// isShipped reports whether the files are from a request, and not from a package.
+func (c *content) isShipped() bool { return c.ID == "" }
+
+// place returns the path of a file without its ID, which the path of a Breakpad file contains.
+func (p *part) place() string { return strings.ReplaceAll(p.path, p.id, "") }
+
 func hasCode(f catalog.File, codes ...string) bool {
 	return slices.ContainsFunc(f.Findings, func(x catalog.Finding) bool { return slices.Contains(codes, x.Code) })
 }
@@ -57,7 +68,7 @@ func hasCode(f catalog.File, codes ...string) bool {
 func isError(f catalog.Finding) bool { return f.Severity == catalog.Error }
 
 func newContent(p catalog.Package, files []catalog.File) *content {
-	c := &content{Package: p, variant: variantOf(p)}
+	c := &content{Package: p, variant: p.JobLabels()}
 	c.with = variantText(c.variant)
 	if p.Origin != nil && p.Origin.JobName != "" {
 		c.job, c.run = p.Origin.JobName, p.Origin.Run

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"symkeep/internal/api"
@@ -15,7 +16,6 @@ import (
 	"symkeep/internal/symid"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
-	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
 )
 
@@ -24,13 +24,13 @@ type dependency struct {
 	catalog.Dependency
 	providers []buildName
 	recorded  bool
-	id        string // of the binary
+	id        buildKey // of the binary
 }
 
 type buildName struct{ product, version string }
 
 // RecordDependencies records the shipped binaries whose symbols are in other builds, so that retention keeps them as long as the
-// version. It only considers builds that the request may read. The caller has checked the permission to push the product.
+// checked build. It only considers builds that the request may read. The caller has checked the permission to push the product.
 func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) (api.ReleaseDependencies, error) {
 	var out api.ReleaseDependencies
 	if err := checkRequest(q); err != nil {
@@ -45,7 +45,7 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 	if err := cluster.RequireLevel(s.fsm, raftfsm.FeatureReleases); err != nil {
 		return out, fmt.Errorf("recording dependencies %w", err)
 	}
-	found, err := s.loadDependencies(ctx, q)
+	found, builds, err := s.loadDependencies(ctx, q)
 	if errors.Is(err, errTooLarge) {
 		return out, fmt.Errorf("the version contains %v: %w", err, catalog.ErrInvalid)
 	}
@@ -53,97 +53,100 @@ func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) 
 		return out, err
 	}
 	var pending []catalog.Dependency
-	for _, d := range found {
-		if !d.recorded {
-			pending = append(pending, d.Dependency)
-			d.recorded = true
+	if slices.ContainsFunc(found, func(d *dependency) bool { return !d.recorded }) {
+		for _, d := range found {
+			pending, d.recorded = append(pending, d.Dependency), true
 		}
 	}
-	cmd := raftfsm.RecordDependencies{Product: q.Product, Version: catalog.VersionKey(q.Product, q.Version)}
-	for len(pending) > 0 {
+	cmd := raftfsm.RecordDependencies{Product: q.Product, Version: catalog.VersionKey(q.Product, q.Version), Builds: builds}
+	for ; len(pending) > 0; pending = pending[len(cmd.Dependencies):] {
 		cmd.Dependencies = prefixWithinSize(pending, raftfsm.MaxCommandBytes/2)
 		if _, err := s.cluster.Propose(ctx, cmd); err != nil {
 			return out, err
 		}
-		pending = pending[len(cmd.Dependencies):]
 	}
 	out.Dependencies = groupByProvider(found)
 	audit.Describe(ctx, "recorded the dependencies of %s %s: %s", q.Product, q.Version, cmp.Or(render.Dependencies(out.Dependencies), "none"))
 	return out, nil
 }
 
-// loadDependencies loads the requested version and calls findDependencies for it.
-func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) ([]*dependency, error) {
+// loadDependencies loads the requested version and calls findDependencies for it. It also returns shipment.builds.
+func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) (found []*dependency, builds []string, err error) {
 	q.Previous = api.NoPrevious
-	var selected selection
-	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
+	var selected *selection
+	err = s.withProducts(ctx, func(products map[string]*product) (err error) {
 		selected, err = s.selectVersions(products, q)
 		return err
 	})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = s.matchShipment(ctx, selected, q)
 	}
-	if err := s.detectOtherBuild(ctx, &selected[0], q); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, nil, err
 	}
 	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer done()
-	r, err := s.load(ctx, selected[0])
-	if err != nil {
-		return nil, err
+	r, err := s.load(ctx, selected.version)
+	if err == nil {
+		found, err = s.findDependencies(ctx, q, r, selected.shipment)
 	}
-	return s.findDependencies(ctx, q, r)
+	return found, selected.shipment.builds, err
 }
 
-// findDependencies returns the shipped binaries that were not pushed with version r, and whose files other builds serve. Pushed
+// findDependencies returns the shipped binaries that were not pushed with the checked build, and whose files other builds serve. Pushed
 // binaries need no record, because retention derives their needs from the pushed files.
-func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release) ([]*dependency, error) {
-	if r.version.otherBuild != nil {
-		return nil, nil
-	}
-	pushed := newBuildIndex(join(r.good))
-	self := buildName{q.Product, catalog.VersionKey(q.Product, q.Version)}
-	stored, err := s.fsm.Dependencies(self.product, self.version)
-	if err != nil {
-		return nil, err
-	}
-	rowKey := func(d catalog.Dependency) string { return string(schema.DependencyKey(self.product, self.version, d)) }
-	recorded := map[string]bool{}
-	for _, d := range stored {
-		recorded[rowKey(d)] = true
-	}
-
+func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release, sh shipment) ([]*dependency, error) {
 	var found []*dependency
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx))}
-	for _, g := range newContent(catalog.Package{Version: q.Version}, q.Shipped).programs() {
-		if g.main.id == "" || pushed.find(g.main) != nil {
+	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), shipment: sh}
+	for _, g := range shippedPrograms(q.Version, q.Shipped) {
+		if g.main.id == "" || sh.keptAnyway[g.build()] {
 			continue
 		}
-		if d := c.dependencyOf(g, self, r.version); len(d.Keys) > 0 {
-			d.recorded = recorded[rowKey(d.Dependency)]
-			d.id = g.main.id
+		if d := c.dependencyOf(g, r.version); len(d.Keys) > 0 {
 			found = append(found, d)
 		}
 	}
 	if c.err != nil || len(found) == 0 {
 		return nil, c.err
 	}
-	rejected, err := s.rejectedBinaries(ctx, q, r)
+	rejected, err := s.rejectedBinaries(ctx, q, r, sh)
 	pin := r.version.release
-	if len(rejected) > 0 && pin.IsPinned() && !pin.HasCommit(q.Commit) { // these may be the files of a later build that was not pushed
+	mayBeUnpushedBuild := len(rejected) > 0 && pin.IsPinned() && len(sh.keptAnyway) == 0 && !pin.HasCommit(q.Commit)
+	if err != nil || mayBeUnpushedBuild {
 		return nil, err
 	}
-	return slices.DeleteFunc(found, func(d *dependency) bool { return rejected[d.id] }), err
+	found = slices.DeleteFunc(found, func(d *dependency) bool { return rejected[d.id] })
+	return found, s.markRecorded(q.Product, r.version, sh, found)
 }
 
-// rejectedBinaries returns the IDs of the shipped binaries that a check reports as the wrong build. That depends neither on baselines
+// markRecorded finds out which dependencies the catalog has already.
+func (s *Service) markRecorded(product string, v *version, sh shipment, found []*dependency) error {
+	check := catalog.ReleaseCheck{Builds: sh.builds}.ID()
+	checks, checksErr := s.fsm.Checks(product, v.name)
+	stored, storedErr := s.fsm.DependenciesOfChecks(product, v.name, check)
+	// A later tag inherits the records of the last check, so repeating an earlier check has to be recorded too.
+	awaitsTag := !v.release.IsPinned() && sh.otherBuild == nil
+	isOvertaken := awaitsTag && !slices.Contains(catalog.LastChecks(checks, math.MaxUint64), check)
+	recorded := map[string]bool{}
+	for _, d := range stored {
+		if d.Check == "" || !isOvertaken {
+			recorded[fmt.Sprint(dependencyID(d), d.Required)] = true
+		}
+	}
+	for _, d := range found {
+		d.recorded = recorded[fmt.Sprint(dependencyID(d.Dependency), d.Required)]
+	}
+	return errors.Join(checksErr, storedErr)
+}
+
+// rejectedBinaries returns the shipped binaries that a check reports as the wrong build. That depends neither on baselines
 // nor on waivers.
-func (s *Service) rejectedBinaries(ctx context.Context, q api.ReleaseRequest, r *release) (map[string]bool, error) {
+func (s *Service) rejectedBinaries(ctx context.Context, q api.ReleaseRequest, r *release, sh shipment) (map[buildKey]bool, error) {
 	noWaivers := newAcceptanceIndex(nil, s.newAncestry(ctx, q.Product, nil))
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: r, report: newReport(q, noWaivers)}
+	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: r, report: newReport(q, noWaivers), shipment: sh}
 	c.ignoreByLabels()
 	c.checkPrograms()
 	c.checkShipped(q)
@@ -163,11 +166,11 @@ func (r *report) addDependencies(found []*dependency) {
 	}
 }
 
-// dependencyOf collects the keys of a shipped binary that other versions than self serve, or packages that its release leaves out.
-func (c *checker) dependencyOf(g *program, self buildName, v *version) *dependency {
+// dependencyOf collects the keys of a shipped binary that other builds serve.
+func (c *checker) dependencyOf(g *program, v *version) *dependency {
 	// The client chooses the names, so these limits ensure that a dependency fits into one command.
 	const maxName, maxKeys = 255, 16
-	d := &dependency{Dependency: catalog.Dependency{Name: render.Short(g.main.name, maxName), System: g.system, Arch: render.Short(g.arch, maxName)}}
+	d := &dependency{id: g.build(), Dependency: catalog.Dependency{Name: render.Short(g.main.name, maxName), System: g.system, Arch: render.Short(g.arch, maxName)}}
 	var keys []symid.IndexKey
 	for _, p := range g.parts {
 		keys = append(keys, p.key.Index())
@@ -182,19 +185,18 @@ func (c *checker) dependencyOf(g *program, self buildName, v *version) *dependen
 			continue
 		}
 		served := c.servedPart(key, catalog.Digest{})
-		if served == nil {
+		if served == nil || (v.counts(served.from.ID) && !c.shipment.isMixed) {
 			continue
 		}
 		from := buildName{served.from.Product, served.from.Version}
-		sameVersion := from.product == self.product && catalog.VersionKey(from.product, from.version) == self.version
-		if sameVersion && !v.leavesOut(served.from.ID) {
-			continue
-		}
 		d.Keys = append(d.Keys, key)
 		d.providers = append(d.providers, from)
 		if c.hasLines(served) && !g.isRuntime() && from.product != catalog.SystemProduct {
 			d.Required = true
 		}
+	}
+	if c.shipment.isUncounted || c.shipment.notCounting[d.id] {
+		d.Dependency = d.OnlyForRetention()
 	}
 	return d
 }
@@ -231,7 +233,7 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 	if len(q.Shipped) > 0 {
 		return
 	}
-	recorded, err := c.fsm.Dependencies(q.Product, catalog.VersionKey(q.Product, q.Version))
+	recorded, err := c.countingRecords(q.Product)
 	var shipped []*program
 	from := &content{Package: catalog.Package{Version: q.Version}}
 	for _, d := range recorded {
@@ -263,6 +265,26 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 		c.addGapUnlessUpstream(x, d.Name, debugKeys)
 	}
 	c.err = cmp.Or(c.err, err, unscoped.err)
+}
+
+// countingRecords returns the records that count for the status: those that the own builds of a release keep, or else those of the last check.
+func (c *checker) countingRecords(product string) (records []catalog.Dependency, err error) {
+	v := c.version
+	if v.release.IsPinned() {
+		records, err = c.fsm.DependenciesKeptBy(product, v.name, func(p catalog.Package) bool { return v.counts(p.ID) })
+		return distinct(records), err
+	}
+	checks, err := c.fsm.Checks(product, v.name)
+	if err != nil {
+		return nil, err
+	}
+	isGood := map[string]bool{}
+	for _, p := range c.good {
+		isGood[p.Build()] = true
+	}
+	checks = slices.DeleteFunc(checks, func(check catalog.ReleaseCheck) bool { return !isGood[check.Builds[0]] })
+	records, err = c.fsm.DependenciesOfChecks(product, v.name, catalog.LastChecks(checks, math.MaxUint64)...)
+	return distinct(records), err
 }
 
 // trashedProvider returns a package in the trash that would serve line information for one of the keys if it were restored, or nil.

@@ -56,7 +56,7 @@ func (s *Service) WithdrawDependencies(ctx context.Context, q api.DependenciesRe
 	return s.describeDependencies(ctx, withdrawn)
 }
 
-// recordedDependencies returns the current records of a version that the request may read.
+// recordedDependencies returns the current records of a version that the request may read. For a release, these are the ones that it keeps.
 func (s *Service) recordedDependencies(ctx context.Context, q api.DependenciesRequest) ([]catalog.Dependency, error) {
 	if q.Product == "" || q.Version == "" {
 		return nil, fmt.Errorf("both a product and a version are required: %w", catalog.ErrInvalid)
@@ -64,17 +64,15 @@ func (s *Service) recordedDependencies(ctx context.Context, q api.DependenciesRe
 	if err := s.cluster.ConfirmApplied(ctx); err != nil {
 		return nil, err
 	}
-	err := s.withProducts(ctx, func(products map[string]*product) error {
-		p, err := findProduct(products, q.Product)
-		if err == nil {
-			_, err = p.findVersion(q.Version)
-		}
+	var v *selection
+	err := s.withProducts(ctx, func(products map[string]*product) (err error) {
+		v, err = s.selectVersions(products, api.ReleaseRequest{Product: q.Product, Version: q.Version, Previous: api.NoPrevious})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return s.fsm.Dependencies(q.Product, catalog.VersionKey(q.Product, q.Version))
+	return s.fsm.DependenciesKeptBy(q.Product, v.name, func(p catalog.Package) bool { return !v.release.IsPinned() || find(v.kept, p.ID) != nil })
 }
 
 // selectDependencies returns the dependencies that q.Files names, regardless of letter case.
@@ -104,10 +102,26 @@ func dependencyID(d catalog.Dependency) string {
 	return hex.EncodeToString(sum[:5])
 }
 
+// distinct returns one record for each binary, preferring the records that count for the status.
+func distinct(records []catalog.Dependency) (unique []catalog.Dependency) {
+	position := map[string]int{}
+	for _, d := range records {
+		id := dependencyID(d)
+		at, known := position[id]
+		switch {
+		case !known:
+			position[id], unique = len(unique), append(unique, d)
+		case d.Required || unique[at].System == "":
+			unique[at] = d
+		}
+	}
+	return unique
+}
+
 func (s *Service) describeDependencies(ctx context.Context, recorded []catalog.Dependency) (api.RecordedDependencies, error) {
 	list := []api.RecordedDependency{}
 	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx))}
-	for _, d := range recorded {
+	for _, d := range distinct(recorded) {
 		entry := api.RecordedDependency{ID: dependencyID(d), File: d.Name, Platform: platform{d.System, d.Arch}.String()}
 		provider := c.lookUpLines(d.Keys)
 		for i := 0; provider == nil && i < len(d.Keys); i++ {

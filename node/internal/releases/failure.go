@@ -124,6 +124,12 @@ type progress struct {
 	fixedBy  catalog.PackageID // the last fixer, once it is fixed
 	accepted uint64            // as in schema.ProductRow
 	concern  concern
+
+	isSuperseded bool // the result of the last call of Service.isSuperseded
+}
+
+func (p *progress) needsAction() bool {
+	return p.open != nil && p.concern != concernsNobody && !p.isSuperseded
 }
 
 // A history has the recent good packages of a product, ordered by id.
@@ -192,7 +198,10 @@ func (s *Service) openFailures(ctx context.Context) (open []openFailure, err err
 			continue
 		}
 		examined[about]++
-		f := openFailure{failure: new(*compared.open), version: e.version.name, needsAction: about.ofFailure().NeedsAction}
+		if compared.isSuperseded {
+			continue
+		}
+		f := openFailure{failure: new(*compared.open), version: e.version.name, needsAction: compared.needsAction()}
 		f.isLeftOut = failed[e].versions[e.version].leavesOut(e.id)
 		f.missing = slices.Clone(f.missing) // later comparisons change the original
 		isRetry := func(later openFailure) bool { return later.needsAction == f.needsAction && later.repeats(f.failure) }
@@ -238,12 +247,6 @@ func after(pushes []*push, id catalog.PackageID) []*push {
 	return pushes[at:]
 }
 
-// contains reports whether a list has a push in its current state.
-func contains(pushes []*push, e *push) bool {
-	rest := after(pushes, e.id)
-	return len(rest) > 0 && rest[0] == e
-}
-
 // compareFailure compares a failure with the later packages. The caller must hold progressMu.
 func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*progress, error) {
 	row, err := s.fsm.ProductRow(h.product)
@@ -256,7 +259,7 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 	if about == concernsRelease {
 		same, branch = after(v.pushes, e.id), nil
 	}
-	hasChanged := func(fixer *push) bool { return !contains(same, fixer) && !contains(branch, fixer) }
+	hasChanged := func(fixer *push) bool { return find(same, fixer.id) != fixer && find(branch, fixer.id) != fixer }
 	p := s.progress[e.id]
 	if p == nil || p.failed != e || p.concern != about || p.accepted != row.Accepted || slices.ContainsFunc(p.fixers, hasChanged) {
 		c, err := s.content(ctx, e.id)
@@ -271,10 +274,10 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 	}
 	n := min(len(branch), maxFixers)
 	for _, later := range slices.Concat(same[:min(len(same), maxPackages)], branch[:n], branch[len(branch)-n:]) {
-		if !later.isGood() || p.compared[later.id] || later.version.scheme == e.version.scheme && later.version.compare(e.version.rank) < 0 {
+		if !later.isGood() || p.compared[later.id] || later.version.Scheme == e.version.Scheme && later.version.Compare(e.version.Rank) < 0 {
 			continue
 		}
-		isSideBuild := (later.proposed && !e.proposed) || (about == concernsMain && !later.isOnMain())
+		isSideBuild := (later.isProposed() && !e.isProposed()) || (about == concernsMain && !later.isOnMain())
 		if isSideBuild {
 			continue
 		}
@@ -283,7 +286,7 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 			return nil, err
 		}
 		p.compared[later.id] = true
-		if (about == concernsRelease && !v.mayReplace(c, p.job)) || !p.open.fixWith(c) {
+		if !p.open.fixWith(c) {
 			continue
 		}
 		p.fixers = append(p.fixers, later)
@@ -294,10 +297,11 @@ func (s *Service) compareFailure(ctx context.Context, e *push, h *history) (*pro
 		}
 		if fixed {
 			p.open, p.compared, p.fixedBy = nil, nil, later.id
-			break
+			return p, nil
 		}
 	}
-	return p, nil
+	p.isSuperseded, err = s.isSuperseded(ctx, h.product, e, about)
+	return p, err
 }
 
 func (s *Service) isFixed(ctx context.Context, f *failure) (bool, error) {

@@ -136,7 +136,7 @@ func (s *Service) DescribeFailures(ctx context.Context, packages []catalog.Packa
 			return err
 		}
 		state.FixedBy = compared.fixedBy
-		state.NeedsAction = compared.open != nil && compared.concern.ofFailure().NeedsAction
+		state.NeedsAction = compared.needsAction()
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (s *Service) forgottenFailure(p catalog.Package, recent map[*push]catalog.F
 	failed.Unpinned = false // a release that was given up is not fixed by the next one
 	sameVersion := catalog.VersionKey(p.Product, p.Version) == catalog.VersionKey(p.Product, failed.Version)
 	wasRelease := s.fsm.Settings().HasPinningTag(failed)
-	isSideBuild := p.IsPullRequest() && !failed.IsPullRequest()
+	isSideBuild := p.IsProposed() && !failed.IsProposed()
 	mayBeOtherBuild := p.State == catalog.StatePurged && !newContent(failed, nil).isSameJob(newContent(p, nil))
 	if (wasRelease && !sameVersion) || isSideBuild || mayBeOtherBuild {
 		return catalog.Fix{}, nil

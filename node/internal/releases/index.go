@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
@@ -35,17 +36,15 @@ type product struct {
 
 type version struct {
 	name string // catalog.VersionKey
-	rank
+	numbering.Rank
 	pushes []*push // those that count, ordered by id; at least one
 	all    []*push // also the others; see setPushes and setMembers
 
-	release catalog.PinnedRelease // if it is pinned, pushes are its members
-	changes int                   // product.changes after the last change of its packages
+	release catalog.PinnedRelease
+	kept    []*push // the members of the release, if it is pinned
+	changes int     // product.changes after the last change of its packages
 
-	track track              // only in a timeline
-	fixed *catalog.Baselines // only in the first version of a selection, if its baselines are fixed
-
-	otherBuild *content // only there too; see detectOtherBuild
+	hasNoOwnBuild bool // of a release: no member counts, so pushes has them all
 }
 
 // A push is a package in the index.
@@ -59,10 +58,13 @@ type push struct {
 
 	spelling        string // of the version
 	opened, verdict uint64 // log indexes; opened is 0 for an import, which has old builds
-	proposed        bool   // built for a pull request
+	proposed        bool   // it has the label of a pull request
+	sideBranch      string // branch, unless the build can be a baseline for all branches
+	alerts          alertFacts
 
 	tag, pullRequest, pin string // as in the row
 	commit, head          string // labels; see CommitStatus
+	builtFrom             string // catalog.Package.Commit
 }
 
 // spelling returns the name of a version as its first package has it.
@@ -82,7 +84,7 @@ func (p *push) isImported() bool { return p.opened == 0 }
 func comparePush(p *push, id catalog.PackageID) int { return cmp.Compare(p.id, id) }
 
 func compareVersions(a, b *version) int {
-	if c := a.compare(b.rank); c != 0 {
+	if c := a.Compare(b.Rank); c != 0 {
 		return c
 	}
 	return cmp.Or(cmp.Compare(a.pushes[0].built, b.pushes[0].built), cmp.Compare(a.pushes[0].id, b.pushes[0].id))
@@ -101,7 +103,8 @@ func (v *version) isPullRequest() bool {
 // setPushes sets v.all and v.pushes for a version without a pin. Pull requests often take their version from a file, so their builds
 // count only if the version has no others.
 func (v *version) setPushes(all []*push) {
-	v.all, v.pushes, v.release = all, all, catalog.PinnedRelease{}
+	v.all, v.pushes = all, all
+	v.release, v.kept, v.hasNoOwnBuild = catalog.PinnedRelease{}, nil, false
 	isProposed := func(e *push) bool { return e.proposed }
 	isRegular := func(e *push) bool { return !e.proposed && e.state != catalog.StateExpired }
 	if slices.ContainsFunc(all, isProposed) && slices.ContainsFunc(all, isRegular) {
@@ -188,7 +191,7 @@ func (x *index) newPush(row catalog.Package) (*product, *push) {
 	key := catalog.VersionKey(row.Product, row.Version)
 	v := p.byName[key]
 	if v == nil {
-		v = &version{name: key, rank: parseRank(key)}
+		v = &version{name: key, Rank: numbering.Parse(key)}
 		p.byName[v.name] = v
 	}
 	p.verdict = max(p.verdict, row.VerdictIndex)
@@ -201,11 +204,20 @@ func pushOf(row catalog.Package, v *version) *push {
 	e := &push{id: row.ID, state: row.State, branch: row.Labels[catalog.LabelBranch], built: row.Built().Unix(), files: row.Files, version: v,
 		spelling: row.Version, verdict: row.VerdictIndex, proposed: row.IsPullRequest(),
 		tag: row.Labels[catalog.LabelTag], pullRequest: row.Labels[catalog.LabelChange], pin: row.Pin}
-	e.commit, e.head = row.Labels[catalog.LabelCommit], row.Labels[catalog.LabelHead]
+	e.commit, e.head, e.builtFrom = row.Labels[catalog.LabelCommit], row.Labels[catalog.LabelHead], row.Commit()
+	if e.proposed || !isMainLine(e.tag, e.branch, v.Rank) {
+		e.sideBranch = e.branch
+	}
+	e.alerts = alertFactsOf(row, v.Rank)
 	if !row.Imported() {
 		e.opened = row.OpenedIndex
 	}
 	return e
+}
+
+// isMainLine reports whether a build that is no pull request is tagged, or from a branch that releases are built from.
+func isMainLine(tag, branch string, version numbering.Rank) bool {
+	return tag != "" || branch == "" || numbering.IsMainBranch(branch, version)
 }
 
 // put adds, replaces or removes a package. That may move its version.

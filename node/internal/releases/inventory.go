@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm"
 )
 
@@ -26,12 +27,12 @@ func (l *lineage) hasKnownPrograms(v *version) bool {
 // isSuperseded reports whether future versions will be compared with a higher version instead of v.
 func (l *lineage) isSuperseded(v *version) bool {
 	for _, o := range l.byRank[len(l.lowerThan(v))+1:] {
-		leavesSeries := !o.sameSeries(v.rank) || o.compareFirst(v.rank, len(v.numbers)-1) != 0
-		if leavesSeries && !v.isPrerelease() {
+		leavesSeries := !o.SameSeries(v.Rank) || o.CompareFirst(v.Rank, len(v.Numbers)-1) != 0
+		if leavesSeries && !v.IsPrerelease() {
 			break
 		}
-		sameKind := o.channel == v.channel && (o.stage == v.stage || o.stage == final || o.stage == hotfix)
-		sameTrack := o.isComparable(v.rank) && o.track == v.track
+		sameKind := o.Channel == v.Channel && (o.Stage == v.Stage || o.Stage == numbering.Final || o.Stage == numbering.Hotfix)
+		sameTrack := o.IsComparable(v.Rank) && o.track() == v.track()
 		if sameKind && sameTrack && l.hasKnownPrograms(o) {
 			return true
 		}
@@ -46,10 +47,10 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 		return nil
 	}
 	name := catalog.VersionKey(p.Product, p.Version)
-	var selected selection
+	var selected *selection
 	err := s.withLineage(ctx, p.Product, func(l *lineage) {
 		v := l.byName[name]
-		isReleased := v != nil && v.isGood() && v.track.branch == ""
+		isReleased := v != nil && v.isGood() && v.track().sideBranch == ""
 		if isReleased && !l.isSuperseded(v) {
 			selected = newSelection(l.product.byName[name], nil)
 		}
@@ -62,7 +63,7 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 		return err
 	}
 	defer done()
-	r, err := s.load(ctx, selected[0])
+	r, err := s.load(ctx, selected.version)
 	if errors.Is(err, errTooLarge) { // no check can use this version
 		return nil
 	}
@@ -73,7 +74,7 @@ func (s *Service) recordInventory(ctx context.Context, p catalog.Package) error 
 	if err != nil {
 		return err
 	}
-	added := unpaired(r.programs, programsOfInventory(stored, &selected[0]))
+	added := unpaired(r.programs, programsOfInventory(stored, &selected.version))
 	all := append(slices.Clone(stored), inventoryOf(added)...)
 	kept := prefixWithinSize(all, maxLastingBytes)
 	if len(kept) == len(stored) {
@@ -131,6 +132,9 @@ func (s *Service) addDeletedPrograms(product string, versions []version, baselin
 		inventory, err := s.fsm.Inventory(product, versions[i].name)
 		if err != nil {
 			return err
+		}
+		if len(b.good) > 0 && versions[i].isTaggedRelease() { // retention can only have deleted other builds
+			inventory = nil
 		}
 		repeatable = repeatable && len(b.good)+len(inventory) > 0
 		if !repeatable {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/cluster"
 	"symkeep/raftfsm"
@@ -63,7 +64,7 @@ func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*g
 		return l, err
 	}
 	seen, changed := s.fsm.AppliedIndex(), map[string]bool{}
-	var next selection
+	var next *selection
 	err = s.withLineage(ctx, name, func(versions *lineage) {
 		p := versions.product
 		if p.verdict <= row.Recorded && stale == "" {
@@ -82,7 +83,7 @@ func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*g
 		next = l.nextAffected(versions, first, changed)
 	})
 	for err == nil && next != nil {
-		v := &next[0]
+		v := next
 		if err := s.recomputeGaps(ctx, l, next); err != nil {
 			return l, err
 		}
@@ -95,7 +96,7 @@ func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*g
 				next = versions.nextFixed(versions.byName[v.name].firstGood()+1, changed)
 				return
 			}
-			at, found := slices.BinarySearchFunc(versions.product.versions, v, compareVersions)
+			at, found := slices.BinarySearchFunc(versions.product.versions, &v.version, compareVersions)
 			if found {
 				at++
 			}
@@ -107,7 +108,7 @@ func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*g
 
 // nextAffected returns the next version that has changed, or whose baseline has, or else nil. Baselines have to come before their
 // descendants, so it first searches the versions without fixed baselines from a position on, and then the others by age.
-func (l *gapHistory) nextAffected(versions *lineage, from int, changed map[string]bool) selection {
+func (l *gapHistory) nextAffected(versions *lineage, from int, changed map[string]bool) *selection {
 	hasChanged := func(v *version) bool { return changed[v.name] }
 	for i, v := range versions.product.versions[from:] {
 		tooDistant := i > maxDistance && !hasChanged(v)
@@ -137,7 +138,7 @@ func (l *gapHistory) nextAffected(versions *lineage, from int, changed map[strin
 
 // nextFixed returns the oldest version with fixed baselines that became good at or after a log index, and that is in changed or
 // has a baseline in changed. It returns nil if there is none.
-func (l *lineage) nextFixed(index uint64, changed map[string]bool) selection {
+func (l *lineage) nextFixed(index uint64, changed map[string]bool) *selection {
 	hasChanged := func(name string) bool { return changed[name] }
 	for _, v := range l.since(index) {
 		if !l.isFixed(v) || !v.isGood() {
@@ -152,18 +153,18 @@ func (l *lineage) nextFixed(index uint64, changed map[string]bool) selection {
 
 // recomputeGaps compares the first version of a selection with its baselines. If its lasting gaps differ from the recorded ones,
 // it adds them to l.unrecorded.
-func (s *Service) recomputeGaps(ctx context.Context, l *gapHistory, selected selection) error {
+func (s *Service) recomputeGaps(ctx context.Context, l *gapHistory, selected *selection) error {
 	done, err := s.acquireCheckSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	v, alone := selected[0], len(selected) == 1
-	if !alone && l.predatesGapTracking(&selected[1]) { // it may lack programs of the other baselines
-		selected = selected[:2]
+	v, alone := *selected, len(selected.baselines) == 0
+	if !alone && l.predatesGapTracking(&v.baselines[0]) { // it may lack programs of the other baselines
+		v.baselines = v.baselines[:1]
 	}
-	selected = slices.DeleteFunc(slices.Clone(selected), func(b version) bool { return b.name != v.name && b.isSideBranch(&v) })
-	all, err := s.loadAll(ctx, selected, l)
+	v.baselines = slices.DeleteFunc(slices.Clone(v.baselines), func(b version) bool { return b.isSideBranch(&v.version) })
+	all, err := s.loadAll(ctx, &v, l)
 	if errors.Is(err, errTooLarge) { // the check reports that
 		return nil
 	}
@@ -190,17 +191,17 @@ func (s *Service) recomputeGaps(ctx context.Context, l *gapHistory, selected sel
 }
 
 // gapsOfDeletedBaseline returns the gaps that a version inherits if all lower versions are deleted.
-func (l *gapHistory) gapsOfDeletedBaseline(v *version) ([]catalog.LastingGap, error) {
+func (l *gapHistory) gapsOfDeletedBaseline(v *selection) ([]catalog.LastingGap, error) {
 	if v.fixed != nil {
 		return l.gapsOf(v.fixed.Deleted)
 	}
 	names, err := l.fsm.VersionsWithGaps(l.product)
 	var highest version
 	for _, name := range names {
-		r := parseRank(name)
-		isPredecessor := r.isComparable(v.rank) && r.channel == v.channel && r.compare(v.rank) < 0
-		if isPredecessor && r.compare(highest.rank) > 0 {
-			highest = version{name: name, rank: r}
+		r := numbering.Parse(name)
+		isPredecessor := r.IsComparable(v.Rank) && r.Channel == v.Channel && r.Compare(v.Rank) < 0
+		if isPredecessor && r.Compare(highest.Rank) > 0 {
+			highest = version{name: name, Rank: r}
 		}
 	}
 	if err != nil || highest.name == "" {
@@ -212,14 +213,14 @@ func (l *gapHistory) gapsOfDeletedBaseline(v *version) ([]catalog.LastingGap, er
 // truncateLastingGaps sorts gaps and drops those that don't fit into maxLastingBytes. It keeps one gap per platform first, and
 // then those from the highest versions.
 func truncateLastingGaps(gaps []catalog.LastingGap) (kept []catalog.LastingGap, dropped int) {
-	ranks := map[string]rank{}
+	ranks := map[string]numbering.Rank{}
 	for _, g := range gaps {
 		if _, ok := ranks[g.Version]; !ok {
-			ranks[g.Version] = parseRank(g.Version)
+			ranks[g.Version] = numbering.Parse(g.Version)
 		}
 	}
 	slices.SortStableFunc(gaps, func(a, b catalog.LastingGap) int {
-		return cmp.Or(ranks[b.Version].compare(ranks[a.Version]), cmp.Compare(a.System, b.System), cmp.Compare(a.Arch, b.Arch), cmp.Compare(a.Path, b.Path))
+		return cmp.Or(ranks[b.Version].Compare(ranks[a.Version]), cmp.Compare(a.System, b.System), cmp.Compare(a.Arch, b.Arch), cmp.Compare(a.Path, b.Path))
 	})
 	var first, rest []catalog.LastingGap
 	seen := map[platform]bool{}

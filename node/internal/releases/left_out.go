@@ -8,99 +8,56 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
-	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/symid"
-	"symkeep/raftfsm/view"
+	"symkeep/internal/render"
 )
 
-// Many teams keep a version number after its release, so later builds push and check under the same name. This file keeps those builds
-// from changing the release.
+// Many teams keep a version number after its release, so later builds push and check under the same name. This file tells them which
+// builds a check has left out.
 
-// isOwnBuild is false for a member that may be from another commit. The release includes such a package only to keep its files.
-func (v *version) isOwnBuild(c *content) bool {
-	return !v.release.IsPinned() || v.release.IsOwnBuild(c.Package)
-}
-
-// mayReplace reports whether a later member can count as a rerun of an earlier one.
-func (v *version) mayReplace(later, earlier *content) bool {
-	return v.isOwnBuild(later) || !v.isOwnBuild(earlier)
-}
-
-// keepOwnBuilds undoes the replacement of the release's own builds by members that may be from another commit.
-func (r *release) keepOwnBuilds() {
-	own := slices.DeleteFunc(slices.Clone(r.good), func(c *content) bool { return !r.version.isOwnBuild(c) })
-	if len(own) == len(r.good) {
-		return
-	}
-	current := map[*part]bool{}
-	for _, g := range join(own) {
-		current[g.main] = !g.replaced
-	}
-	for _, g := range r.builds {
-		g.replaced = g.replaced && !current[g.main]
-	}
-}
-
-// detectOtherBuild finds out whether the shipped files are those of a build that the release leaves out. If so, it changes the selected
-// version to what it would be without a pin.
-func (s *Service) detectOtherBuild(ctx context.Context, v *version, q api.ReleaseRequest) error {
-	if len(q.Shipped) == 0 || !v.release.IsPinned() || len(v.all) == len(v.pushes) || v.release.HasCommit(q.Commit) {
+// noteOtherCommits names the pushes that don't count for a release because of their commit: a few that have a file with a gap, or else
+// the newest one.
+func (s *Service) noteOtherCommits(ctx context.Context, r *api.Release, v *version) error {
+	const maxNamed, maxSearched = 3, 200
+	if !v.release.IsPinned() {
 		return nil
 	}
-	done, err := s.acquireCheckSlot(ctx)
-	if err != nil {
-		return err
+	hasGap := map[string]bool{}
+	for _, g := range r.Gaps {
+		for _, file := range g.Files {
+			hasGap[catalog.Stem(file)] = true
+		}
 	}
-	defer done()
-	r, err := s.load(ctx, *v)
-	if errors.Is(err, errTooLarge) { // the check reports that
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: r}
-	members := newBuildIndex(join(r.all))
-	for _, g := range newContent(catalog.Package{Version: q.Version}, q.Shipped).programs() {
-		if g.main.id == "" || members.find(g.main) != nil {
+	others := slices.DeleteFunc(slices.Clone(v.all), func(e *push) bool { return v.counts(e.id) || e.proposed || !e.state.Live() })
+	var newest *content
+	var named []*content
+	work := 0
+	for _, e := range slices.Backward(others[max(0, len(others)-maxSearched):]) {
+		c, err := s.content(ctx, e.id)
+		if errors.Is(err, catalog.ErrNotFound) || (err == nil && v.release.IsOwnBuild(c.Package)) {
 			continue
 		}
-		if other := c.rivalBuildOf(g); other != nil {
-			v.setPushes(v.all)
-			v.otherBuild = other
+		if err != nil {
+			return err
+		}
+		newest = cmp.Or(newest, c)
+		isNamed := slices.ContainsFunc(named, func(o *content) bool { return o.IsFromCommit(e.builtFrom) })
+		if !isNamed && slices.ContainsFunc(c.parts, func(p part) bool { return hasGap[p.stem] }) {
+			named = append(named, c)
+		}
+		if work += len(c.parts); len(hasGap) == 0 || len(named) == maxNamed || work > maxParts {
 			break
 		}
 	}
-	return c.err
-}
-
-// rivalBuildOf returns the package that a shipped binary comes from, if the release leaves that package out and has its own build at the
-// same path and platform. Otherwise it returns nil.
-func (c *checker) rivalBuildOf(g *program) *content {
-	for _, key := range append([]symid.Key{g.main.key}, g.main.wants...) {
-		if key.Valid() != nil {
-			continue
-		}
-		candidates, err := c.fsm.LookupAll(key.Index(), view.MaxCandidates)
-		c.err = cmp.Or(c.err, err)
-		for _, candidate := range candidates {
-			if !c.version.leavesOut(candidate.Package) {
-				continue
-			}
-			if p := c.partOf(candidate); p != nil && p.sameBuild(g.main) && c.hasOwnBuildOf(p) {
-				return p.from
-			}
-		}
+	if named == nil && newest != nil {
+		named = append(named, newest)
+	}
+	for _, c := range named {
+		r.Notes = append(r.Notes, api.ReleaseGap{Kind: api.GapOtherBuild, Package: c.ID, Text: fmt.Sprintf(
+			"Package %s is from %s, so it does not count for this release. If you ship it, add its commit with `%s`.",
+			c.ID, describeBuild(c), render.PinCommitCommand(c.Package))})
 	}
 	return nil
-}
-
-func (r *release) hasOwnBuildOf(other *part) bool {
-	samePlace := func(p part) bool {
-		return p.path == other.path && (p.arch == "" || (p.kind == other.kind && p.arch == other.arch))
-	}
-	return slices.ContainsFunc(r.all, func(c *content) bool { return c.sameVariant(other.from) && slices.ContainsFunc(c.parts, samePlace) })
 }
 
 // noteOtherBuild says that a check is about another build than the release. other may be nil.
@@ -109,8 +66,8 @@ func (r *report) noteOtherBuild(other *content) {
 		return
 	}
 	r.OtherBuild = other.ID
-	r.addNote(gap{kind: api.GapOtherBuild, pkg: other.ID, text: fmt.Sprintf("The shipped files are from %s, which is not part of the pinned release. "+
-		"This result is about that build, and no dependencies are recorded.", describeBuild(other))}, "")
+	r.addNote(gap{kind: api.GapOtherBuild, pkg: other.ID, text: fmt.Sprintf("The shipped files are from %s, which does not count for the pinned release. "+
+		"This result is about that build.", describeBuild(other))}, "")
 }
 
 func describeBuild(c *content) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm"
 )
 
@@ -56,16 +57,14 @@ func (l *lineage) find(name string) *version {
 // pendingVersion returns the entry that a version would have in the timeline if its first push became good now.
 func pendingVersion(name string, first push) *version {
 	first.verdict = math.MaxUint64
-	v := &version{name: name, rank: timelineRank(name), pushes: []*push{&first}}
-	v.track = trackOf(v)
-	return v
+	return &version{name: name, Rank: numbering.ParseDescribed(name), pushes: []*push{&first}}
 }
 
 // isFixed reports whether a version of the timeline has fixed baselines.
 func (l *lineage) isFixed(v *version) bool { return l.start > 0 && v.pushes[0].opened > l.start }
 
 // selection returns a version of the product with the baselines for its check.
-func (l *lineage) selection(v *version) selection {
+func (l *lineage) selection(v *version) *selection {
 	entry := l.find(v.name)
 	if !l.isFixed(entry) {
 		return newSelection(v, l.product.baselines(v, (*version).isGood))
@@ -78,7 +77,7 @@ func (l *lineage) selection(v *version) selection {
 		}
 	}
 	selected := newSelection(v, baselines)
-	selected[0].fixed = fixed
+	selected.fixed = fixed
 	return selected
 }
 
@@ -171,16 +170,16 @@ func (l *lineage) choose(v *version) *catalog.Baselines {
 // first version of a track may also follow any track of an earlier series, because some teams give each release a new branch name
 // or code name.
 func (l *lineage) searchTracks(v *version, eligible func(*version) bool) []string {
-	startsTrack := lastOf(l.olderThan(v), func(o *version) bool { return o.track == v.track }) == nil
+	startsTrack := lastOf(l.olderThan(v), func(o *version) bool { return o.track() == v.track() }) == nil
 	preferred := baselinesAmong(l.lowerThan(v), v, func(o *version) bool {
-		related := v.track.continues(o.track) || (startsTrack && !o.sameSeries(v.rank))
+		related := v.continues(o) || (startsTrack && !o.SameSeries(v.Rank))
 		return related && eligible(o)
 	})
 	if len(preferred) > 0 {
 		return namesOf(preferred)
 	}
 	return l.search(v, func(o *version) bool {
-		isSibling := !o.track.sharesFlavor(v.track) && o.compareNumbers(v.rank) == 0
+		isSibling := !o.SharesFlavor(v.Rank) && o.CompareNumbers(v.Rank) == 0
 		return !isSibling && eligible(o)
 	})
 }
@@ -191,7 +190,7 @@ func (l *lineage) search(v *version, eligible func(*version) bool) []string {
 	if found := baselinesAmong(l.lowerThan(v), v, eligible); len(found) > 0 {
 		return namesOf(found)
 	}
-	if previous := lastOf(l.olderThan(v), func(o *version) bool { return o.scheme != v.scheme && eligible(o) }); previous != nil {
+	if previous := lastOf(l.olderThan(v), func(o *version) bool { return o.Scheme != v.Scheme && eligible(o) }); previous != nil {
 		return []string{previous.name}
 	}
 	return nil

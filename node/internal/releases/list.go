@@ -24,7 +24,7 @@ const (
 // Releases returns a page of products, the latest push first, or of the versions of a product.
 func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.ReleasesPage, error) {
 	page := api.ReleasesPage{Releases: []api.ReleaseSummary{}, Behind: s.behind(ctx)}
-	var selected []selection
+	var selected []*selection
 	err := s.withProducts(ctx, func(products map[string]*product) error {
 		var rows []listRow
 		err := eachListed(products, q, func(r listRow) {
@@ -62,10 +62,10 @@ func (s *Service) Releases(ctx context.Context, q api.ReleasesQuery) (api.Releas
 	return page, err
 }
 
-func (s *Service) checkRow(ctx context.Context, row *api.ReleaseSummary, selected selection, known records) error {
+func (s *Service) checkRow(ctx context.Context, row *api.ReleaseSummary, selected *selection, known records) error {
 	r, err := s.check(ctx, selected, api.ReleaseRequest{Product: row.Product, Version: row.Version, NoFetch: true}, known)
 	if err == nil && len(r.Gaps) > 0 {
-		r.Attention, err = s.attentionOf(ctx, row.Product, selected[0].name)
+		r.Attention, err = s.attentionOf(ctx, row.Product, selected.name)
 	}
 	row.SetResult(r)
 	return err
@@ -123,7 +123,7 @@ func (p *product) latest() *version {
 	newest := p.newestVersion()
 	onlyPullRequests := newest.isPullRequest()
 	for _, v := range slices.Backward(p.versions) {
-		if v.scheme == newest.scheme && !v.isDeleted() && (onlyPullRequests || !v.isPullRequest()) {
+		if v.Scheme == newest.Scheme && !v.isDeleted() && (onlyPullRequests || !v.isPullRequest()) {
 			return v
 		}
 	}

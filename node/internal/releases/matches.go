@@ -14,7 +14,7 @@ const matchedVersions = 10
 // countMatches checks the most recently pushed versions, and counts the files with gaps that each pattern matches, including gaps
 // that are already accepted. It also returns the names of the checked versions.
 func (s *Service) countMatches(ctx context.Context, product string, patterns []string) (matches []api.PatternMatches, checked []string, err error) {
-	var recent []selection
+	var recent []*selection
 	err = s.withLineage(ctx, product, func(l *lineage) { recent = l.recentSelections() })
 	if err != nil {
 		return nil, nil, err
@@ -25,7 +25,7 @@ func (s *Service) countMatches(ctx context.Context, product string, patterns []s
 	}
 	gaps := map[gapFile]map[string]bool{} // the value is report.names
 	for _, selected := range recent {
-		q := api.ReleaseRequest{Product: product, Version: selected[0].spelling(), NoFetch: true}
+		q := api.ReleaseRequest{Product: product, Version: selected.spelling(), NoFetch: true}
 		out := newReport(q, acceptanceIndex{})
 		out.onGap = func(g gap, file string) {
 			if g.kind.Acceptable() && file != "" {
@@ -50,7 +50,7 @@ func (s *Service) countMatches(ctx context.Context, product string, patterns []s
 }
 
 // recentSelections returns the most recently pushed versions. It returns fewer if they are large.
-func (l *lineage) recentSelections() (recent []selection) {
+func (l *lineage) recentSelections() (recent []*selection) {
 	seen, work := map[*version]bool{}, 0
 	for _, e := range slices.Backward(l.product.pushes) {
 		if len(recent) == matchedVersions || work > rowWork {

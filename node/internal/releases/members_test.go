@@ -2,6 +2,7 @@ package releases
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/raftfsm"
 )
 
@@ -43,15 +45,17 @@ func TestOnlyMembersCount(t *testing.T) {
 		{"1 good a- commit=aaaaaaa, 1 good a" + later, "nn", ""},
 		{"1 good a-" + release + ", 1 good a", "yy", ""},
 
-		// An inferred commit excludes only a push that the release has rebuilt.
-		{"1 good a- tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb, 1 good a" + later, "ynn", "no-lines[a]"},
-		{"1 good a" + release + ", 1 failed a HEAD=bbbbbbb", "yn", ""},
-		{"1 failed a tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb", "yn", "push-failed[a]"},
-		{"1 good lib HEAD=bbbbbbb, 1 good a tag=v1 HEAD=aaaaaaa, 1 good tool commit=ccccccc", "yyy", ""},
-		{"1 good a HEAD=bbbbbbb edition=free, 1 good a tag=v1 HEAD=aaaaaaa edition=pro", "yy", ""},
-		{"1 good a tag=v1 HEAD=aaaaaaa build=57, 1 good a HEAD=bbbbbbb build=58", "yn", ""},
+		// An inferred commit leaves nothing out, but such a push does not count.
+		{"1 good a- tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb, 1 good a" + later, "yyy", "no-lines[a]"},
+		{"1 good a" + release + ", 1 failed a HEAD=bbbbbbb", "yy", ""},
+		{"1 failed a tag=v1 HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb", "yy", "push-failed[a]"},
+		{"1 good lib- HEAD=bbbbbbb, 1 good a tag=v1 HEAD=aaaaaaa, 1 failed tool commit=ccccccc", "yyy", ""},
 		{"1 good a- tag=v1 HEAD=aaaaaaa, 1 good a b HEAD=bbbbbbb release-ignore=a", "yy", "no-lines[a]"},
 		{"1 failed a tag=v1 HEAD=aaaaaaa, 1 good a b HEAD=bbbbbbb", "yy", "push-failed[a]"},
+		{"0 good a b, 1 good a tag=v1 HEAD=aaaaaaa, 1 good b HEAD=bbbbbbb", "nyy", "not-pushed[b]"},
+		{"0 good a tag=v0 HEAD=aaaaaaa, 0 good a tests HEAD=bbbbbbb, 1 good a tag=v1 HEAD=ccccccc", "yyy", ""},
+		{"1 good x tag=v1 HEAD=aaaaaaa, 1 open a HEAD=bbbbbbb, 1 good a HEAD=aaaaaaa", "yyy", ""},
+		{"1 good x tag=v1 HEAD=aaaaaaa, 1 deleted a HEAD=aaaaaaa, 1 good a HEAD=bbbbbbb", "yyy", "deleted[a]"},
 
 		// A member in the trash.
 		{"1 good a" + release + ", 1 deleted b", "yy", "deleted[b]"},
@@ -62,7 +66,7 @@ func TestOnlyMembersCount(t *testing.T) {
 		var ids []catalog.PackageID
 		for text := range strings.SplitSeq(tt.pushes, ", ") {
 			ids = append(ids, w.push(tt.pushes, text))
-			w.mustCheck(t, api.ReleaseRequest{Product: tt.pushes, Version: "1"}) // so that the index is updated step by step
+			w.mustCheck(t, api.ReleaseRequest{Product: tt.pushes, Version: text[:1]}) // so that the index is updated step by step
 		}
 		pinned := ""
 		for _, id := range ids {
@@ -101,9 +105,9 @@ func (w *world) record(t *testing.T, q api.ReleaseRequest) (files []string) {
 	if _, err := w.RecordDependencies(t.Context(), q); err != nil {
 		t.Fatal(err)
 	}
-	all, _ := w.FSM.Dependencies(q.Product, q.Version)
-	for _, d := range all {
-		files = append(files, d.Name)
+	listed, _ := w.ListDependencies(t.Context(), api.DependenciesRequest{Product: q.Product, Version: q.Version})
+	for _, d := range listed.Dependencies {
+		files = append(files, d.File)
 	}
 	slices.Sort(files)
 	return files
@@ -135,11 +139,11 @@ func TestCheckOfLaterBuild(t *testing.T) {
 	engine := w.pushBuild("engine", "101", "libengine.so")
 	later := w.pushBuild("game", "1", "game", "commit=bbbbbbb")
 	q := api.ReleaseRequest{Product: "game", Version: "1", Shipped: []catalog.File{later, engine}}
-	if r := w.mustCheck(t, q); !r.Complete || r.OtherBuild == "" || len(r.Dependencies) > 0 {
+	if r := w.mustCheck(t, q); !r.Complete || r.OtherBuild == "" || len(r.Dependencies) != 1 {
 		t.Errorf("check of the later build: gaps %q, other build %q, dependencies %v", gapsText(r), r.OtherBuild, r.Dependencies)
 	}
 	if got := w.record(t, q); got != nil {
-		t.Errorf("the later build has recorded %q", got)
+		t.Errorf("the later build has recorded %q for the release", got)
 	}
 
 	unpushed := q
@@ -174,5 +178,108 @@ func TestUploadsWithoutCommitStayPinned(t *testing.T) {
 	warnings, err := w.LargeReleases(t.Context())
 	if len(r.Pinned) != 52 || err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "app 1 has grown to 52 packages") {
 		t.Errorf("%d packages are pinned, with the warnings %q, %v", len(r.Pinned), warnings, err)
+	}
+}
+
+func TestReleaseWithoutOwnBuild(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	tagged := w.push("app", "1 good a tag=v1 HEAD=aaaaaaa")
+	later := w.push("app", "1 good a HEAD=bbbbbbb")
+	w.Apply(raftfsm.PinPackage{Package: tagged})
+	q := api.ReleaseRequest{Product: "app", Version: "1"}
+	if r := w.mustCheck(t, q); r.Complete || !r.PinnedRelease || !slices.Equal(r.Pinned, []catalog.PackageID{later}) {
+		t.Errorf("complete = %t with the pinned packages %q, want an incomplete release that keeps the later build", r.Complete, r.Pinned)
+	}
+	w.Apply(raftfsm.PinCommit{Package: later})
+	if r := w.mustCheck(t, q); !r.Complete {
+		t.Errorf("gaps after adding the commit = %q", gapsText(r))
+	}
+}
+
+func TestCheckNamesOtherCommits(t *testing.T) {
+	for _, source := range []string{"HEAD", "commit"} {
+		w := newWorldWithPins(t, raftfsm.MaxFeature)
+		w.push("app", "0 good a b")
+		needed := w.push("app", "1 good b "+source+"=aaaaaaa")
+		w.push("app", "1 good a tag=v1 "+source+"=bbbbbbb")
+		unrelated := w.push("app", "1 good a- "+source+"=ccccccc")
+		wantNamed := func(id catalog.PackageID, commit, gaps string) {
+			t.Helper()
+			r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "1"})
+			command := "`symkeep package pin app 1 --commit " + commit + "`"
+			isNamed := func(n api.ReleaseGap) bool { return n.Package == id && strings.Contains(n.Text, command) }
+			if gapsText(r) != gaps || !slices.ContainsFunc(r.Notes, isNamed) {
+				t.Errorf("%s: gaps %q with the notes %+v, want %q and %s", source, gapsText(r), r.Notes, gaps, command)
+			}
+		}
+		wantNamed(needed, "aaaaaaa", "not-pushed[b]")
+		w.Apply(raftfsm.PinCommit{Package: needed})
+		wantNamed(unrelated, "ccccccc", "")
+	}
+}
+
+// TestAddedCommitLeavesNothingOut adds a commit label to a release that has only a commit from Git.
+func TestAddedCommitLeavesNothingOut(t *testing.T) {
+	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.push("app", "1 good a tag=v1 HEAD=aaaaaaa")
+	w.Apply(raftfsm.PinCommit{Package: w.push("app", "1 good b commit=bbbbbbb")})
+	w.push("app", "1 good c commit=ccccccc")
+	if r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "1"}); len(r.Pinned) != 3 || len(r.Packages) != 2 {
+		t.Errorf("%d packages are kept and %d count, want 3 and 2", len(r.Pinned), len(r.Packages))
+	}
+}
+
+// describeIndex lists everything that checks and alerts take from the index.
+func (w *world) describeIndex(t *testing.T) string {
+	var text strings.Builder
+	ids := func(pushes []*push) (all []string) {
+		for _, e := range pushes {
+			all = append(all, fmt.Sprint(e.id, " ", e.state, e.pin, e.verdict))
+		}
+		return all
+	}
+	err := w.withProduct(t.Context(), "app", func(p *product) {
+		for _, v := range p.versions {
+			fmt.Fprintln(&text, v.name, v.release.IsPinned(), v.release.Commits, v.hasNoOwnBuild, "all", ids(v.all), "kept", ids(v.kept), "counted", ids(v.pushes))
+		}
+		for _, v := range w.index.timelineOf("app").byRank {
+			fmt.Fprintln(&text, "timeline", v.name, v.track(), v.firstGood())
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text.String()
+}
+
+func TestUpdatedIndexEqualsRebuiltOne(t *testing.T) {
+	for seed := range uint64(fulltest.Rounds(4, 200)) {
+		rnd := rand.New(rand.NewPCG(seed, 19))
+		pick := func(choices ...string) string { return choices[rnd.IntN(len(choices))] }
+		w := newWorldWithPins(t, raftfsm.FeatureFacts+int(seed%2))
+		rebuilt := &world{Service: New(w.FSM, w.Cluster, nil, w.log, w.Service.behind)}
+		var ids []catalog.PackageID
+		for step := range 40 {
+			if len(ids) == 0 || rnd.IntN(2) == 0 {
+				ids = append(ids, w.push("app", strings.Join([]string{
+					pick("1", "v1", "2"), pick("good", "good", "good", "failed", "open", "expired"), pick("a", "b", "a b"),
+					pick("", "HEAD=aaaaaaa", "HEAD=bbbbbbb", "commit=aaaaaaa", "commit=ccccccc"), pick("", "", "pr=7", "branch=topic", "repo=lib"),
+				}, " ")))
+			}
+			if rnd.IntN(8) == 0 {
+				ids = append(ids, w.push("app", pick("1", "2")+" good a tag=v1 "+pick("", "HEAD=aaaaaaa", "commit=bbbbbbb", "pr=7")))
+			}
+			id := ids[rnd.IntN(len(ids))]
+			changes := []raftfsm.Command{
+				raftfsm.PinPackage{Package: id}, raftfsm.PinPackage{Package: id}, raftfsm.PinPackage{Package: id, Pinned: true}, raftfsm.PinCommit{Package: id},
+				raftfsm.DeletePackage{Package: id}, raftfsm.UndeletePackage{Package: id}, raftfsm.PurgePackage{Package: id}, raftfsm.RetryPackage{Package: id},
+				raftfsm.PinRelease{Product: "app", Version: pick("1", "2", "3", "3")},
+			}
+			w.Propose(t.Context(), changes[rnd.IntN(len(changes))]) // many are rejected
+			rebuilt.index.products = nil
+			if got, want := w.describeIndex(t), rebuilt.describeIndex(t); got != want {
+				t.Fatalf("seed %d, step %d: the updated index is\n%swant\n%s", seed, step, got, want)
+			}
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/symfile"
+	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm"
 )
 
@@ -113,7 +114,7 @@ func relativeOf(system, text string) (relative string) {
 	if system == macOS && flatApp.MatchString(text) {
 		relative = "iOS"
 	}
-	for _, word := range words(text) {
+	for _, word := range numbering.Words(text) {
 		relative = cmp.Or(relatives[system][word], relative)
 		if word == "simulator" && relative == "iOS" {
 			relative += " simulator"
@@ -140,9 +141,6 @@ func refineSystems(parts []part, labels map[string]string) {
 		}
 	}
 }
-
-// variantOf returns the labels that tell the jobs of a build apart.
-func variantOf(p catalog.Package) map[string]string { return p.JobLabels() }
 
 // variantText returns a text such as " with edition=pro", or "" for no labels.
 func variantText(labels map[string]string) string {

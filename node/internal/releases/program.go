@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/numbering"
 )
 
 // A program is one build of a program or library for one platform. Its files may be in several packages.
@@ -87,7 +88,7 @@ func markReplaced(programs []*program) {
 	}
 	later, used := map[place][]*content{}, map[repetition]bool{}
 	for _, g := range flawedFirst(programs) {
-		at, from := place{g.platform, strings.ReplaceAll(g.main.path, g.main.id, "")}, g.main.from // the path of a .sym file has its id
+		at, from := place{g.platform, g.main.place()}, g.main.from
 		i := slices.IndexFunc(later[at], func(c *content) bool {
 			return c.ID > from.ID && c.sameVariant(from) && !c.otherJob(from) && !c.sameRun(from) && !used[repetition{c, from.run, at}]
 		})
@@ -162,7 +163,7 @@ func family(name, version string) string {
 	if len(version) > 2 {
 		name = strings.ReplaceAll(name, version, "0.0")
 	}
-	if n := words(version); len(n) > 1 { // python312 of 3.12.1
+	if n := numbering.Words(version); len(n) > 1 { // python312 of 3.12.1
 		name = strings.TrimSuffix(strings.TrimSuffix(name, strings.Join(n, "")), n[0]+n[1])
 	}
 	return strings.TrimRight(numberInName.ReplaceAllString(name, ""), "-_.")

@@ -34,7 +34,7 @@ func (c *content) markLaunchers() {
 // markPyInstallerLaunchers marks the launchers of pushed PyInstaller builds. Among shipped files, the client has already recognized the
 // launcher by its content.
 func (c *content) markPyInstallerLaunchers() {
-	if c.ID == "" {
+	if c.isShipped() {
 		return
 	}
 	var binaries []string
@@ -77,7 +77,7 @@ func (p *part) markCompilerLibrary() {
 // exemption returns the reason why a program needs no line information in a product. It leaves out acceptances, which the report
 // applies to all kinds of gaps.
 func (g *program) exemption(product string) catalog.Exemption {
-	pushedWithLines := g.debugPart() != nil && g.main.from.ID != ""
+	pushedWithLines := g.debugPart() != nil && !g.main.from.isShipped()
 	return exempt.Of(exempt.Binary{Product: product, Runtime: g.main.runtime, HasLines: pushedWithLines})
 }
 

@@ -4,7 +4,8 @@
 // The package uses these terms:
 //   - A part is a binary or debug file, or one slice of a universal binary.
 //   - A program is one build of an executable or library: all parts with the same ID.
-//   - The members of a pinned release are the only pushes that count for it; see members.go.
+//   - A pinned release keeps its members, and only its own builds among them count for it; see members.go.
+//   - A shipment is the files that a check is given. shipment.go finds the builds that they come from.
 //   - A gap is a problem that makes a version incomplete. check.go finds them.
 //   - The baselines of a version are the earlier versions that it is compared with. lineage.go chooses them.
 //   - A lasting gap is one that later versions inherit from their baselines; see lasting.go.

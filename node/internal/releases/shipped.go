@@ -14,7 +14,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 	if len(q.Shipped) == 0 {
 		return
 	}
-	c.rejected = map[string]bool{}
+	c.rejected = map[buildKey]bool{}
 	var readable []catalog.File
 	c.beginAssignment(unreadablePrograms(q))
 	for _, f := range q.Shipped {
@@ -25,7 +25,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		}
 	}
 	pushed := join(c.good)
-	shipped := newContent(catalog.Package{Version: q.Version}, readable).programs()
+	shipped := shippedPrograms(q.Version, readable)
 	pushedBuilds, shippedBuilds := newBuildIndex(pushed), newBuildIndex(shipped)
 	notShipped := map[string][]*program{} // by family
 	for _, g := range pushed {
@@ -136,8 +136,8 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 		row := c.rows[g.String()]
 		isComponent := at < 0 && (debug.from.Product != c.Product || row != nil && row.Programs > 0)
 		if c.version.leavesOut(debug.from.ID) {
-			x.text = "The shipped file is from " + describeBuild(debug.from) + ", which is not part of the pinned release."
-			isComponent = c.rivalBuildOf(g) == nil
+			x.text = "The shipped file is from " + describeBuild(debug.from) + ", which does not count for the pinned release."
+			isComponent = !c.shipment.replacesOwn[g.build()]
 		}
 		if isComponent {
 			c.unchanged = append(c.unchanged, g)
@@ -159,6 +159,6 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 	}
 	c.addGap(x, g.main.path)
 	if !c.applyExemptions(x, g.main.path).ignored {
-		c.rejected[g.main.id] = true
+		c.rejected[g.build()] = true
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/numbering"
 )
 
 // A timeline lists every version of a product that ever had a good package, including deleted and purged ones. Its versions are
-// separate from those of the product: they contain only pushes that became good, in the order of their verdicts.
+// separate from those of the product: they contain only pushes that became good, in the order of their verdicts. It sorts the
+// output of `git describe` after its tag. The product does not, so that versions without fixed baselines keep their status.
 type timeline struct {
 	byName map[string]*version
 	byRank []*version // ordered by compareVersions
@@ -33,6 +35,17 @@ func wasGood(row catalog.Package) bool {
 // firstGood returns the log index of the first good verdict of a version in a timeline.
 func (v *version) firstGood() uint64 { return v.pushes[0].verdict }
 
+// A track separates versions that are built side by side, although their numbers interleave. The zero value is the main track.
+type track struct{ sideBranch, flavor string }
+
+func (v *version) track() track { return track{v.pushes[0].sideBranch, v.Flavor} }
+
+// continues reports whether a version normally builds on an earlier one.
+func (v *version) continues(earlier *version) bool {
+	branch := earlier.track().sideBranch
+	return (branch == "" || branch == v.track().sideBranch) && v.SharesFlavor(earlier.Rank)
+}
+
 // compareAges orders versions by their first good package, oldest first.
 func compareAges(a, b *version) int { return cmp.Compare(a.firstGood(), b.firstGood()) }
 
@@ -47,7 +60,7 @@ func (t *timeline) add(row catalog.Package) *version {
 	name := catalog.VersionKey(row.Product, row.Version)
 	v := t.byName[name]
 	if v == nil {
-		v = &version{name: name, rank: timelineRank(name)}
+		v = &version{name: name, Rank: numbering.ParseDescribed(name)}
 		t.byName[name] = v
 	}
 	v.all = append(v.all, pushOf(row, v))
@@ -78,11 +91,10 @@ func (t *timeline) put(row catalog.Package) {
 	t.byAge = insertSorted(t.byAge, v, compareAges)
 }
 
-// sortByVerdict orders the version's pushes by their verdicts, and updates its track, which depends on the first push.
+// sortByVerdict orders the version's pushes by their verdicts.
 func (v *version) sortByVerdict() {
 	slices.SortFunc(v.all, func(a, b *push) int { return cmp.Compare(a.verdict, b.verdict) })
 	v.setPushes(v.all)
-	v.track = trackOf(v)
 }
 
 func insertSorted(list []*version, v *version, compare func(a, b *version) int) []*version {

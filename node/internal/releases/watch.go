@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/numbering"
 )
 
 // This file selects the versions whose gaps attention.go looks at, and caches their checks.
@@ -35,7 +36,7 @@ type watch struct {
 }
 
 type watchedBuild struct {
-	selection selection
+	selection *selection
 	started   time.Time
 	resultKey
 	stamp, ownStamp changeStamp // of the product and of the version
@@ -44,7 +45,7 @@ type watchedBuild struct {
 // A line is a series of builds in which each one supersedes the previous one.
 type line struct {
 	branch, component, channel, flavor string
-	scheme                             scheme
+	scheme                             numbering.Scheme
 }
 
 // recentPushes returns the pushes of the last days before the newest build of main. A fault doesn't expire because nobody builds.
@@ -63,7 +64,8 @@ func (p *product) recentPushes() []*push {
 func (p *product) pinnedReleases() iter.Seq[*version] {
 	return func(yield func(*version) bool) {
 		for _, v := range p.versions {
-			if v.release.IsPinned() && !v.pushes[0].isImported() && !v.isPullRequest() && !yield(v) {
+			isWatched := v.release.IsPinned() && !v.pushes[0].isImported() && slices.ContainsFunc(v.pushes, func(e *push) bool { return !e.isProposed() })
+			if isWatched && !yield(v) {
 				return
 			}
 		}
@@ -79,7 +81,7 @@ func (p *product) mainLines() (lines [][]*version) {
 			continue
 		}
 		seen[v] = true
-		key := line{e.branch, v.component, v.channel, trackOf(v).flavor, v.scheme}
+		key := line{e.branch, v.Component, v.Channel, v.Flavor, v.Scheme}
 		if _, known := position[key]; !known && len(lines) < maxLines {
 			position[key], lines = len(lines), append(lines, nil)
 		}
@@ -106,6 +108,10 @@ func started(pushes []*push) time.Time {
 // watchedVersions returns the pinned releases of a product, the newest version in each line on main, and its latest version. If only is
 // not empty, it returns only watches of that version.
 func (s *Service) watchedVersions(ctx context.Context, product, only string) (all []watch, err error) {
+	settings, err := s.fsm.ProductRow(product)
+	if err != nil {
+		return nil, err
+	}
 	err = s.withLineage(ctx, product, func(l *lineage) {
 		p, watched := l.product, map[*version]bool{}
 		add := func(about concern, versions ...*version) {
@@ -116,6 +122,9 @@ func (s *Service) watchedVersions(ctx context.Context, product, only string) (al
 		}
 		for v := range p.pinnedReleases() {
 			add(concernsRelease, v)
+		}
+		if settings.IgnoresMainGaps {
+			return
 		}
 		for _, versions := range p.mainLines() {
 			if v := versions[0]; !v.release.IsPinned() || v.hasLaterBuildOfMain() {
@@ -154,7 +163,10 @@ func (s *Service) newWatch(l *lineage, about concern, versions []*version) watch
 		b := watchedBuild{selection: l.selection(v), resultKey: resultKey{product: l.product.name, version: v.name, concern: about}}
 		b.stamp = changeStamp{s.index.builds, s.index.dependencies, l.product.changes}
 		b.ownStamp = changeStamp{builds: s.index.builds, packages: v.changes}
-		checked := &b.selection[0]
+		checked := &b.selection.version
+		if about == concernsRelease && slices.ContainsFunc(v.pushes, (*push).isProposed) {
+			checked.pushes = slices.DeleteFunc(slices.Clone(v.pushes), (*push).isProposed)
+		}
 		if about == concernsMain && (i == 0 || !v.release.IsPinned()) {
 			isSideBuild := func(e *push) bool { return v.concernOf(e) == concernsNobody }
 			checked.setPushes(slices.DeleteFunc(slices.Clone(v.all), isSideBuild))
@@ -222,7 +234,7 @@ func (c *watchChecker) check(ctx context.Context, b watchedBuild) (api.Release, 
 		}
 	}
 	began := time.Now()
-	r, err := c.Service.check(ctx, b.selection, api.ReleaseRequest{Product: c.product, Version: b.selection[0].spelling(), NoFetch: true}, c.known)
+	r, err := c.Service.check(ctx, b.selection, api.ReleaseRequest{Product: c.product, Version: b.selection.spelling(), NoFetch: true}, c.known)
 	if err == nil && b.selection.work() > cheapWork {
 		r.Notes = nil
 		c.cacheMu.Lock()
@@ -238,8 +250,8 @@ func (s *Service) LargeReleases(ctx context.Context) (warnings []string, err err
 	err = s.withProducts(ctx, func(products map[string]*product) error {
 		for _, p := range products {
 			for _, v := range p.versions {
-				kept := slices.DeleteFunc(slices.Clone(v.pushes), func(e *push) bool { return e.state == catalog.StateExpired })
-				if v.release.IsPinned() && len(kept) > catalog.LargeRelease {
+				kept := slices.DeleteFunc(slices.Clone(v.kept), func(e *push) bool { return e.state == catalog.StateExpired })
+				if len(kept) > catalog.LargeRelease {
 					warnings = append(warnings, render.LargeRelease(p.name, v.spelling(), len(kept)))
 				}
 			}

@@ -12,10 +12,21 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Members decides which packages make up a pinned release. Pins, release checks, lists, exports and notifications all depend on it,
-// and so does the state machine: changing its results requires a new feature level.
+// A Rule decides which packages make up a pinned release.
+type Rule int
+
+const (
+	// Current is catalog.PinnedRelease.ExclusionOf. All views use it, at every feature level.
+	Current Rule = iota
+	// Level18 also leaves out some packages for a commit that was read from Git. It exists only so that commands of feature level 18
+	// are applied as they were released, and must not change.
+	Level18
+)
+
+// Members applies a Rule to the packages of one version.
 type Members struct {
 	Release catalog.PinnedRelease
+	Rule    Rule
 
 	own map[string][]ownBuild // by path; read on first use
 }
@@ -29,12 +40,10 @@ type ownBuild struct {
 
 // Includes reports whether a package of the version is part of the release.
 func (m *Members) Includes(tx *bolt.Tx, p catalog.Package) bool {
-	return m.ExclusionOf(tx, p) == catalog.NotExcluded
-}
-
-// ExclusionOf returns why a package of the version is not part of the release.
-func (m *Members) ExclusionOf(tx *bolt.Tx, p catalog.Package) catalog.Exclusion {
-	return m.Release.ExclusionOf(p, func() bool { return m.isRebuilt(tx, p) })
+	if m.Release.ExclusionOf(p) != catalog.NotExcluded {
+		return false
+	}
+	return m.Rule == Current || m.Release.IsOwnBuild(p) || !m.isRebuilt(tx, p)
 }
 
 // isRebuilt reports whether the release has its own build of each binary in a package: a file with the same path and platform as the

@@ -47,7 +47,7 @@ func TaggedKey(p catalog.Package) []byte {
 func IsTaggedKey(key []byte) bool { return bytes.HasPrefix(key, schema.ReleaseKey(taggedPrefix)) }
 
 // Load returns the pinned release of a version. It requires feature level 17.
-func (v Version) Load(tx *bolt.Tx, settings catalog.Settings) catalog.PinnedRelease {
+func (v Version) Load(tx *bolt.Tx, settings catalog.Settings, rule Rule) catalog.PinnedRelease {
 	var tagged []catalog.Package
 	prefix := schema.ReleaseKey(taggedPrefix, v.Product, v.Key)
 	c := tx.Bucket(schema.BucketReleases).Cursor()
@@ -55,7 +55,7 @@ func (v Version) Load(tx *bolt.Tx, settings catalog.Settings) catalog.PinnedRele
 		row := tx.Bucket(schema.BucketPackages).Get(k[len(prefix):])
 		tagged = append(tagged, schema.DecodePackage(row).Package)
 	}
-	return v.WithTags(tx, settings, v.Record(tx), tagged)
+	return v.WithTags(tx, settings, v.Record(tx), tagged, rule)
 }
 
 // Record returns the version's record, or the zero value. It requires feature level 17. A malformed row panics.
@@ -69,7 +69,7 @@ func (v Version) Record(tx *bolt.Tx) (release catalog.PinnedRelease) {
 }
 
 // WithTags completes the record of a release, which may be the zero value, with the pins of the version's tagged packages.
-func (v Version) WithTags(tx *bolt.Tx, settings catalog.Settings, release catalog.PinnedRelease, tagged []catalog.Package) catalog.PinnedRelease {
+func (v Version) WithTags(tx *bolt.Tx, settings catalog.Settings, release catalog.PinnedRelease, tagged []catalog.Package, rule Rule) catalog.PinnedRelease {
 	if !catalog.IsReleaseVersion(v.Key) {
 		return catalog.PinnedRelease{}
 	}
@@ -80,14 +80,13 @@ func (v Version) WithTags(tx *bolt.Tx, settings catalog.Settings, release catalo
 		}
 	}
 	if release.IsPinned() && release.PinsOnlyPullRequests() {
-		release.OnlyPullRequests = !v.HasMember(tx, release)
+		release.OnlyPullRequests = !v.HasMember(tx, Members{Release: release, Rule: rule})
 	}
 	return release
 }
 
 // HasMember reports whether a release includes any package of the version.
-func (v Version) HasMember(tx *bolt.Tx, release catalog.PinnedRelease) bool {
-	members := Members{Release: release}
+func (v Version) HasMember(tx *bolt.Tx, members Members) bool {
 	for r := range v.Packages(tx) {
 		if members.Includes(tx, r.Package) {
 			return true

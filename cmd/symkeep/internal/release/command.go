@@ -35,8 +35,8 @@ func Command(env ops.Env) *cobra.Command {
 			"To check what you ship as well, pass the files, directories or archives as PATHs. Every binary in\n" +
 			"them must match a pushed build. Only file names and IDs are sent to the server.\n\n" +
 			"If a shipped file's symbols belong to another build, the command records that dependency, and\n" +
-			"retention keeps those symbols as long as it keeps this version. Recording requires permission to\n" +
-			"push PRODUCT; without it, the command prints a warning.\n\n" +
+			"retention keeps those symbols as long as it keeps the checked build. Recording requires permission\n" +
+			"to push PRODUCT; without it, the command prints a warning.\n\n" +
 			"The exit status is 0 if the version is complete, 1 if it does not exist, 3 if it has gaps, and 4\n" +
 			"if a push has no verdict yet or no node is up to date.",
 		Example: "  symkeep release check shop 2.3.0\n  symkeep release check shop 2.3.0 dist/\n" +
@@ -68,7 +68,7 @@ func Command(env ops.Env) *cobra.Command {
 		"PLATFORM/NAME or package ID; * is a wildcard; may be repeated")
 	f.StringArrayVar(&exclude, "exclude", nil, "skip files and directories that match this `GLOB`, such as '*.7z'; may be repeated")
 	return ops.Group("release", "check releases for missing debug symbols", c, listCommand(env), acceptCommand(env), acceptedCommand(env), withdrawCommand(env),
-		dependenciesCommand(env))
+		dependenciesCommand(env), alertsCommand(env))
 }
 
 // checkedOutCommit returns the CI job's commit, falling back to Git's HEAD. It returns "" if neither is known.

@@ -26,9 +26,6 @@ func checkAndRecord(ctx context.Context, servers *ops.Servers, q api.ReleaseRequ
 	if err != nil {
 		return r, err
 	}
-	if r.OtherBuild != "" {
-		return r, nil
-	}
 	if len(r.Dependencies) == 0 && !r.PinnedRelease && slices.ContainsFunc(r.Notes, isFromOtherBuild) {
 		warnUnprotected(warnings, r, "other builds", errServerTooOld)
 		return r, nil
@@ -67,7 +64,7 @@ func warnUnprotected(w io.Writer, r api.Release, builds string, cause error) {
 func writeDependencies(w io.Writer, r api.Release) {
 	recorded := slices.DeleteFunc(slices.Clone(r.Dependencies), func(d api.ReleaseDependency) bool { return !d.Recorded })
 	if len(recorded) > 0 {
-		render.Wrap(w, "", "Retention keeps the symbols from "+render.Dependencies(recorded)+" as long as it keeps this version.")
+		render.Wrap(w, "", "Retention keeps the symbols from "+render.Dependencies(recorded)+" as long as it keeps this build.")
 	}
 }
 
@@ -76,8 +73,8 @@ func dependenciesCommand(env ops.Env) *cobra.Command {
 		Use:   "dependencies PRODUCT VERSION",
 		Short: "list or withdraw the files that a version ships from other builds",
 		Long: "List the dependencies that `release check` has recorded for a version. Their symbols are kept as\n" +
-			"long as the version. If the version did not ship a file after all, withdraw the dependency, so\n" +
-			"that the other build can be deleted.",
+			"long as the build that was checked. If the version did not ship a file after all, withdraw the\n" +
+			"dependency, so that the other build can be deleted.",
 		Example: "  symkeep release dependencies game 1.0\n  symkeep release dependencies game 1.0 --withdraw libengine.so",
 		Args:    ops.Args(2, 2, "a PRODUCT and a VERSION"),
 	}

@@ -77,14 +77,3 @@ func TestBaselines(t *testing.T) {
 		}
 	}
 }
-
-// FuzzRank checks that versions have an order, on which the binary searches of the index depend.
-func FuzzRank(f *testing.F) {
-	f.Add("v2.3-rc1", "2.3.0", "99999999999999999999.1")
-	f.Fuzz(func(t *testing.T, x, y, z string) {
-		a, b, c := parseRank(x), timelineRank(y), timelineRank(z)
-		if a.compare(b) != -b.compare(a) || a.compare(b) <= 0 && b.compare(c) <= 0 && a.compare(c) > 0 {
-			t.Errorf("%q, %q and %q have no order", x, y, z)
-		}
-	})
-}

@@ -45,10 +45,10 @@ func clientInfo(job ci.Job) api.ClientInfo {
 }
 
 // withCheckout returns a context whose requests also name the repository of a push, so that frames of crashes can link to it.
-func withCheckout(ctx context.Context, job ci.Job, product string, labels map[string]string) context.Context {
+func withCheckout(ctx context.Context, job ci.Job, product string, labels map[string]string, lookup func(string) (string, bool)) context.Context {
 	i := clientInfo(job)
 	i.Repository, i.Checkout = ci.Checkout(ctx, labels[catalog.LabelCommit])
-	addGitCommit(ctx, &i, product, labels)
+	addUnlabeled(ctx, &i, product, labels, lookup)
 	return api.WithClientInfo(ctx, i)
 }
 
@@ -62,7 +62,7 @@ func ciLabels(lookup func(string) (string, bool)) func(context.Context) map[stri
 		if push, ok := pushinfo.FromContext(ctx); ok {
 			maps.Copy(labels, push.Labels)
 			addGitTag(ctx, labels, push, lookup)
-			addGitCommit(ctx, push.Client, push.Product, labels)
+			addUnlabeled(ctx, push.Client, push.Product, labels, lookup)
 		}
 		return labels
 	}

@@ -88,7 +88,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
-			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers}, lookup)
+			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers, Stderr: env.Stderr}, lookup)
 			out.product, out.version = cfg.Product, cfg.Version
 			return out.show(env, func(r agent.Reporter) (api.Result, error) {
 				if sources.indexesServer() {
@@ -96,7 +96,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 						return api.Result{}, err
 					}
 				}
-				return agent.Push(withCheckout(cmd.Context(), job, cfg.Product, cfg.Labels), cfg, list, r)
+				return agent.Push(withCheckout(cmd.Context(), job, cfg.Product, cfg.Labels, lookup), cfg, list, r)
 			})
 		},
 	}

@@ -2,6 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +14,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+	"symkeep/internal/sys/numbering"
 )
 
 // addGitTag labels a push with the Git tag of HEAD, unless a flag or the CI system has already set that label. It deliberately
@@ -21,33 +27,62 @@ func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push
 	if hasTag || isPullRequest || product == catalog.SystemProduct {
 		return
 	}
-	tags := ci.HeadTags(ctx)
-	if len(tags) == 0 {
+	version := catalog.VersionKey(product, strings.TrimSpace(push.Version))
+	namesVersion := func(tag string) bool { return tag != "" && catalog.VersionKey(product, tag) == version }
+	if ref := ci.RunRef(getenv(lookup)); namesVersion(ref) {
+		addJobLabels(labels, ci.Job{Tag: ref})
 		return
 	}
-	if len(tags) > 1 {
-		tags = preferPinningTags(ctx, tags, push.Servers)
+	tags := ci.HeadTags(ctx)
+	if len(tags) == 0 {
+		warnIfUnreadable(ctx, push.Stderr, ciJob(lookup))
+		return
 	}
-	version := catalog.VersionKey(product, strings.TrimSpace(push.Version))
-	matching := slices.IndexFunc(tags, func(tag string) bool { return catalog.VersionKey(product, tag) == version })
-	tag := tags[0]
-	if matching >= 0 {
-		tag = tags[matching]
+	isRelated := func(tag string) bool { return numbering.IsTagFor(catalog.VersionKey(product, tag), version) }
+	var pinning []string
+	if len(tags) > 1 || !isRelated(tags[0]) {
+		pinning = pinningTags(ctx, tags, push.Servers)
+	}
+	if len(pinning) > 0 { // a package stores only one tag, and a tag such as "latest" must not cost a release its pin
+		tags = pinning
+	}
+	tag := tags[max(0, slices.IndexFunc(tags, namesVersion))]
+	if len(pinning) > 0 && !slices.ContainsFunc(tags, isRelated) {
+		render.Wrap(push.Stderr, "warning: ", fmt.Sprintf("the Git tag %s of the current directory pins this push, but seems unrelated to version %s; "+
+			"if it is not this build's tag, push with `--label tag=`", tag, push.Version))
 	}
 	addJobLabels(labels, ci.Job{Tag: tag})
 }
 
-// addGitCommit reports the commit of HEAD for a push without a commit label. It is not a label, so it only keeps later builds out of a
-// pinned release.
-func addGitCommit(ctx context.Context, client *api.ClientInfo, product string, labels map[string]string) {
-	if _, hasCommit := labels[catalog.LabelCommit]; !hasCommit && strings.TrimSpace(product) != catalog.SystemProduct {
-		client.Commit, client.Repository = ci.Head(ctx)
+// warnIfUnreadable warns that a release may stay unpinned, because Git cannot read the checkout.
+func warnIfUnreadable(ctx context.Context, w io.Writer, job ci.Job) {
+	err := ci.CheckoutError(ctx)
+	needsNoGit := errors.Is(err, exec.ErrNotFound) && job.Commit != "" // the CI system would have reported a tag
+	if err != nil && !needsNoGit {
+		render.Wrap(w, "warning: ", fmt.Sprintf("could not read the Git tag, so no tag pins this push: %v; "+
+			"pass the tag with `--label tag=TAG`, or `--label tag=` if there is none", err))
 	}
 }
 
-// preferPinningTags returns the tags that pin a package in this cluster, or all tags if none does. A package stores only one
-// tag, and a tag such as "latest" must not cost a release its pin.
-func preferPinningTags(ctx context.Context, tags []string, servers pushinfo.Servers) []string {
+// addUnlabeled reports what Git and the CI system know about a push beyond its labels. None of it can make a package deletable.
+func addUnlabeled(ctx context.Context, client *api.ClientInfo, product string, labels map[string]string, lookup func(string) (string, bool)) {
+	isUnset := func(label string) bool {
+		_, isSet := labels[label]
+		return !isSet
+	}
+	if isUnset(catalog.LabelCommit) && strings.TrimSpace(product) != catalog.SystemProduct {
+		client.Commit, client.Repository = ci.Head(ctx)
+	}
+	hints := ci.DetectHints(getenv(lookup))
+	client.DefaultBranch = hints.DefaultBranch
+	client.Proposed = hints.Proposed && isUnset(catalog.LabelChange)
+	if isUnset(catalog.LabelBranch) {
+		client.Branch = hints.Branch
+	}
+}
+
+// pinningTags returns those tags that pin a package in this cluster.
+func pinningTags(ctx context.Context, tags []string, servers pushinfo.Servers) []string {
 	var settings catalog.Settings
 	// If no server responds, the default patterns apply, and the push itself reports the problem.
 	_ = servers.Try(ctx, 10*time.Second, func(ctx context.Context, c *api.Client) (bool, error) {
@@ -55,9 +90,5 @@ func preferPinningTags(ctx context.Context, tags []string, servers pushinfo.Serv
 		settings.PinTags = retention.PinTags
 		return true, err
 	})
-	pinning := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return !settings.PinsTag(tag) })
-	if len(pinning) == 0 {
-		return tags
-	}
-	return pinning
+	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return !settings.PinsTag(tag) })
 }

@@ -31,6 +31,14 @@ func TestGitTagFallback(t *testing.T) {
 		}
 		return m
 	}
+	var stderr strings.Builder
+	wantWarning := func(want string) {
+		t.Helper()
+		if got := strings.Join(strings.Fields(stderr.String()), " "); !strings.Contains(got, want) || (want == "") != (got == "") {
+			t.Errorf("warnings = %q, want %q", got, want)
+		}
+		stderr.Reset()
+	}
 	check := func(product, version, labels, env, want string) {
 		t.Helper()
 		got := pairs(labels)
@@ -39,7 +47,7 @@ func TestGitTagFallback(t *testing.T) {
 			return value, ok
 		}
 		addJobLabels(got, ciJob(lookup))
-		addGitTag(t.Context(), got, pushinfo.Push{Product: product, Version: version, Servers: &ops.Servers{}}, lookup)
+		addGitTag(t.Context(), got, pushinfo.Push{Product: product, Version: version, Servers: &ops.Servers{}, Stderr: &stderr}, lookup)
 		if !maps.Equal(got, pairs(want)) {
 			t.Errorf("%s %s with labels %q and environment %q = %v, want %q", product, version, labels, env, got, want)
 		}
@@ -59,10 +67,32 @@ func TestGitTagFallback(t *testing.T) {
 	check("app", "1.0", "", "GITHUB_ACTIONS=true GITHUB_EVENT_NAME=pull_request_target", "")
 	check("app", "1.0", "", "TRAVIS_PULL_REQUEST=7", "")
 	check("app", "1.0", "", "TRAVIS_PULL_REQUEST=false", "tag=v1.0")
+	check("app", "1.0", "", "BITRISE_IO=true BITRISE_PULL_REQUEST=7", "tag=v1.0")
+	wantWarning("")
+	check("app", "2.0-nightly.1", "", "", "tag=v1.0")
+	wantWarning("tag v1.0 of the current directory pins this push, but seems unrelated to version 2.0-nightly.1")
 
 	git("tag weekly", "tag 1.0", "tag v1.0.1")
 	check("app", "1.0", "", "", "tag=v1.0")
 	check("app", "57", "", "", "tag=v1.0.1")
-	git("commit --allow-empty -m two")
+	wantWarning("seems unrelated to version 57")
+	git("commit --allow-empty -m two", "tag latest")
+	check("app", "1.0", "", "", "tag=latest")
+	git("tag -d latest")
 	check("app", "1.0", "", "", "")
+
+	afterRun := func(event, ref string) string {
+		os.WriteFile("event.json", []byte(`{"workflow_run": {"event": "`+event+`", "head_branch": "`+ref+`"}}`), 0o600)
+		return "GITHUB_ACTIONS=true GITHUB_EVENT_NAME=workflow_run GITHUB_EVENT_PATH=event.json"
+	}
+	check("app", "1.2.0", "", afterRun("push", "v1.2.0"), "branch=v1.2.0 tag=v1.2.0")
+	check("app", "1.3.0", "", afterRun("push", "vendor-update"), "branch=vendor-update")
+	check("app", "1.2.0", "", afterRun("pull_request", "v1.2.0"), "branch=v1.2.0")
+	wantWarning("")
+
+	os.WriteFile(".git/config", []byte("[broken"), 0o600)
+	check("app", "1.0", "tag=", "", "tag=")
+	wantWarning("")
+	check("app", "1.0", "", "", "")
+	wantWarning("could not read the Git tag")
 }

@@ -4,6 +4,7 @@ package pushinfo
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"symkeep/internal/api"
@@ -20,7 +21,8 @@ type Push struct {
 	Product string
 	Version string
 	Servers Servers
-	Client  *api.ClientInfo // what the push tells the server; the callback may add the commit
+	Client  *api.ClientInfo // what the push tells the server; the callback may add to it
+	Stderr  io.Writer       // for warnings
 }
 
 type contextKey struct{}

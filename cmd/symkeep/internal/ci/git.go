@@ -57,15 +57,19 @@ func parents(ctx context.Context, commit string) (found []string) {
 
 // git returns the output of a Git command, or "" if it fails.
 func git(ctx context.Context, args ...string) string {
-	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "git", append([]string{"--no-pager", "-c", "log.showSignature=false"}, args...)...)
-	cmd.WaitDelay = time.Second
-	out, err := cmd.Output()
+	out, err := runGit(ctx, args...)
 	if err != nil {
 		return ""
 	}
 	return strings.TrimSpace(string(out))
+}
+
+func runGit(ctx context.Context, args ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "git", append([]string{"--no-pager", "-c", "log.showSignature=false"}, args...)...)
+	cmd.WaitDelay = time.Second
+	return cmd.Output()
 }
 
 // address returns a@example.org of "Ann <a@example.org>".

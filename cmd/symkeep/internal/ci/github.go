@@ -83,6 +83,7 @@ type event struct {
 		PullRequest *struct{} `json:"pull_request"` // nil unless the issue is a pull request
 	}
 	WorkflowRun workflowRun `json:"workflow_run"`
+	Repository  repository
 }
 
 type workflowRun struct {
@@ -99,7 +100,8 @@ type headCommit struct {
 }
 
 type repository struct {
-	FullName string `json:"full_name"`
+	FullName      string `json:"full_name"`
+	DefaultBranch string `json:"default_branch"`
 }
 
 // readEvent reads the payload of the event that started a job. If the file cannot be read, the event is empty.

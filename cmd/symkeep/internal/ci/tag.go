@@ -2,6 +2,10 @@ package ci
 
 import (
 	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -11,7 +15,44 @@ func HeadTags(ctx context.Context) []string {
 	return strings.Fields(git(ctx, "for-each-ref", "--points-at=HEAD", "--sort=-version:refname", "--format=%(refname:strip=2)", "refs/tags"))
 }
 
-// otherPullRequestVariables identify a pull request in CI systems that Detect does not support.
+// CheckoutError returns why Git cannot read the checkout that contains the current directory, or nil if it can or there is none. If Git
+// is not installed, the error wraps exec.ErrNotFound.
+func CheckoutError(ctx context.Context) error {
+	if !isInCheckout() {
+		return nil
+	}
+	_, err := runGit(ctx, "rev-parse", "--git-dir")
+	if failure, ok := errors.AsType[*exec.ExitError](err); ok && len(failure.Stderr) > 0 {
+		reason, _, _ := strings.Cut(string(failure.Stderr), "\n")
+		return errors.New(strings.TrimSpace(strings.TrimPrefix(reason, "fatal: ")))
+	}
+	return err
+}
+
+func isInCheckout() bool {
+	dir, err := os.Getwd()
+	for ; err == nil; dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return true
+		}
+		if dir == filepath.Dir(dir) {
+			break
+		}
+	}
+	return false
+}
+
+// RunRef returns the name of the branch or tag for whose push GitHub has started a workflow_run job, or "". The event does not say
+// which of the two it is.
+func RunRef(getenv func(string) string) string {
+	if !inGitHub(getenv) || IsPullRequest(getenv) {
+		return ""
+	}
+	return readEvent(getenv("GITHUB_EVENT_PATH")).WorkflowRun.HeadBranch
+}
+
+// otherPullRequestVariables identify a pull request in CI systems that Detect does not support. A push does not read the tag for these, so
+// another entry could cost a release its pin. Add new systems to otherSystems instead.
 var otherPullRequestVariables = []string{
 	"APPVEYOR_PULL_REQUEST_NUMBER", "BITBUCKET_PR_ID", "CIRCLE_PULL_REQUEST", "DRONE_PULL_REQUEST", "TRAVIS_PULL_REQUEST",
 }
@@ -29,7 +70,7 @@ func IsPullRequest(getenv func(string) string) bool {
 		return unmerged || strings.HasPrefix(e.WorkflowRun.Event, "pull_request")
 	}
 	for _, name := range otherPullRequestVariables {
-		if value := getenv(name); value != "" && value != "false" {
+		if isSet(getenv(name)) {
 			return true
 		}
 	}

@@ -94,6 +94,7 @@ func (n *Node) connectReports() {
 		Unconfirmed: n.unconfirmedError, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.unfit, Current: n.UpToDate,
 		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
 		Bootstrap: n.bootstrap.Waiting, Founding: n.foundingError, LocalPorts: n.localPorts(), LargeReleases: n.releases.LargeReleases,
+		RedBuilds: n.releases.CountRed,
 	}
 	cfg.Shares = func() []api.ShareStatus { return n.shares.Status() }
 	if n.certificate != nil {

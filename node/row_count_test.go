@@ -33,6 +33,7 @@ var fullScans = map[string]string{
 	"GET /ui/cluster":                        perBlob,
 	"POST /api/v1/cluster/mail":              "after a change of settings, the node checks its blobs and caches in the background",
 	"GET /api/v1/releases/failures":          "an old pinned release may be incomplete, so it checks each one; only tiny ones, like these, are not cached",
+	"GET /metrics":                           "it counts the builds that need action as that route does, but uses at most a tenth of a CPU for it",
 	"GET /ui/retention":                      perPackage,
 	"POST /api/v1/cluster/retention/preview": perPackage,
 	"GET /ui/find?q=nothing":                 searchesPackages,

@@ -96,6 +96,15 @@ groups:
           action: 'Run "symkeep cluster check" to see the last delivery error.'
           runbook: docs/notifications.md#mail-does-not-arrive
 
+      - alert: SymkeepBuildsNeedAction
+        expr: max by (job) (symkeep_builds_need_action) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Releases or main branches have lacked debug symbols for an hour ({{ $value }} versions)."
+          action: 'Open the Overview page or run "symkeep release list", and push the symbols or accept the gaps.'
+          runbook: docs/releases.md#what-turns-red
+
       - alert: SymkeepCertificateExpires
         expr: symkeep_tls_cert_expiry - time() < 14 * 24 * 3600
         labels: {severity: warning}

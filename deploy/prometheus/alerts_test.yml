@@ -140,6 +140,16 @@ tests:
         eval_time: 61m
         exp_samples: [{labels: 'ALERTS{alertname="SymkeepNotificationsWait", alertstate="firing", job="symkeep", severity="warning"}', value: 1}]
 
+  - name: a release lacks its symbols
+    interval: 1m
+    input_series:
+      - {series: 'symkeep_builds_need_action{job="symkeep", instance="a"}', values: "0 2x90"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="SymkeepBuildsNeedAction", alertstate="firing"}', eval_time: 60m, exp_samples: []}
+      - expr: 'ALERTS{alertname="SymkeepBuildsNeedAction", alertstate="firing"}'
+        eval_time: 61m
+        exp_samples: [{labels: 'ALERTS{alertname="SymkeepBuildsNeedAction", alertstate="firing", job="symkeep", severity="warning"}', value: 1}]
+
   - name: a certificate expires in 14 days and 5 minutes
     interval: 1m
     input_series:

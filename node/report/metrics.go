@@ -15,11 +15,12 @@ import (
 type nodeMetrics struct {
 	r     *Reporter
 	descs map[string]*prometheus.Desc
+	red   redBuilds
 }
 
 // RegisterMetrics adds the metrics of this node and of the cluster.
 func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
-	m := &nodeMetrics{r, map[string]*prometheus.Desc{}}
+	m := &nodeMetrics{r: r, descs: map[string]*prometheus.Desc{}, red: redBuilds{count: r.cfg.RedBuilds}}
 	for name, help := range map[string]string{
 		"symkeep_raft_term":         "Current Raft term.",
 		"symkeep_raft_leader":       "1 if this node is the Raft leader, otherwise 0.",
@@ -54,6 +55,8 @@ func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
 		"symkeep_bucket_bytes":       "Compressed size of the referenced blobs in the bucket, in bytes.",
 		"symkeep_bucket_cold_bytes":  "Compressed size of the cold blobs, which are stored only in the bucket, in bytes.",
 		"symkeep_bucket_waiting":     "Referenced blobs waiting to be uploaded to the bucket.",
+
+		"symkeep_builds_need_action": "Versions that the Overview page shows in red, because a release or the main branch has a failed push or a gap.",
 
 		"symkeep_directory_backup_age_seconds": "Time since the last complete backup to a directory. Absent before the first one. A node may learn of a backup 10 minutes late.",
 	} {
@@ -103,6 +106,9 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 	if st, err := r.repl.Status(); err == nil {
 		set("symkeep_blobs_missing", float64(st.Missing))
 		set("symkeep_replication_queue", float64(st.Queue))
+	}
+	if builds, isKnown := m.red.value(); isKnown {
+		set("symkeep_builds_need_action", float64(builds))
 	}
 	m.collectDisk(set)
 	m.collectBucket(set)

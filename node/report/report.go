@@ -72,6 +72,7 @@ type Config struct {
 	Founding  func() error // returns an error while a new cluster waits for its expected nodes; may be nil
 
 	LargeReleases func(context.Context) ([]string, error) // returns a warning for each oversized pinned release; may be nil
+	RedBuilds     func(context.Context) (int, error)      // counts the versions that need action; may be nil
 
 	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none
 }

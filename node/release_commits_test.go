@@ -1,0 +1,97 @@
+package node
+
+import (
+	"crypto/sha1"
+	"errors"
+	"strings"
+	"testing"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
+)
+
+// pushTwoCheckouts pushes a tagged build, and a later one of the same program whose commit is only read from Git.
+func pushTwoCheckouts(s *releaseSimulation, version string) (tagged, later catalog.PackageID) {
+	push := func(commit string, labels map[string]string) catalog.PackageID {
+		s.origin.Commit = commit
+		binary := withBuildID("shop", s.library, sha1.Sum([]byte(version+commit)))
+		return s.pushFiles("shop", version, labels, catalog.StateGood, []pushedBinary{binary})
+	}
+	return push("aaaaaaa", map[string]string{catalog.LabelTag: "v" + version}), push("bbbbbbb", nil)
+}
+
+func (s *releaseSimulation) isPinned(id catalog.PackageID) bool {
+	status, err := s.c.Package(s.t.Context(), id, 0)
+	s.check(err)
+	return status.Pin != ""
+}
+
+func TestUnpinAtLevel18(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		s, ctx := startSimulation(t, 1, raftfsm.FeatureFacts), t.Context()
+		tagged, later := pushTwoCheckouts(s, "1.0")
+		for _, id := range []catalog.PackageID{later, tagged} {
+			err := s.c.Unpin(ctx, id)
+			if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "feature raise") || !s.isPinned(tagged) || !s.isPinned(later) {
+				t.Errorf("unpinning one package = %v, want it to be rejected and to change nothing", err)
+			}
+		}
+
+		first, second := pushTwoCheckouts(s, "2.0")
+		s.check(errors.Join(s.c.UnpinWithRelease(ctx, second), s.c.UnpinWithRelease(ctx, first)))
+		if s.isPinned(first) || s.isPinned(second) {
+			t.Error("a package is pinned after the whole release was unpinned")
+		}
+
+		_, err := s.c.RaiseFeature(ctx, api.FeatureRequest{Level: raftfsm.MaxFeature})
+		s.check(err)
+		s.check(s.c.Unpin(ctx, tagged))
+		if s.isPinned(tagged) || !s.isPinned(later) {
+			t.Error("after the raise, unpinning the tagged package must leave exactly the other one pinned")
+		}
+	})
+}
+
+func TestPinCommit(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		s := startSimulation(t, 1, raftfsm.MaxFeature)
+		_, later := pushTwoCheckouts(s, "1.0")
+		s.origin.Commit = "bbbcccc"
+		s.pushBinaries("shop", "1.0", nil, "tool")
+		s.pushBinaries("shop", "2.0", nil, "tool")
+		pin := func(version, commit string) (api.PinCommitResponse, error) {
+			return s.c.PinCommit(t.Context(), api.PinCommitRequest{Product: "shop", Version: version, Commit: commit})
+		}
+		for _, tt := range []struct {
+			version, commit string
+			want            error
+		}{{"1.0", "bbb", catalog.ErrInvalid}, {"1.0", "ddd", catalog.ErrNotFound}, {"1.0", "", catalog.ErrNotFound}, {"2.0", "bbbc", catalog.ErrConflict}} {
+			if _, err := pin(tt.version, tt.commit); !errors.Is(err, tt.want) {
+				t.Errorf("adding %q to %s = %v, want %v", tt.commit, tt.version, err, tt.want)
+			}
+		}
+		added, err := pin("v1.0", "BBBB")
+		if counted := s.status("1.0", nil).Packages; err != nil || len(added.Packages) != 1 || len(counted) != 2 || counted[0].ID != later {
+			t.Errorf("added %v, %v, and %d packages count, want the tagged one and %s", added, err, len(counted), later)
+		}
+	})
+}
+
+func TestMetricCountsRedBuilds(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		s := startSimulation(t, 1, raftfsm.MaxFeature)
+		wantMetric := func(want string) {
+			t.Helper()
+			if _, metrics := s.get("/metrics"); !strings.Contains(string(metrics), "\nsymkeep_builds_need_action "+want+"\n") {
+				t.Errorf("the metric is not %s", want)
+			}
+		}
+		truncated := withBuildID("shop", s.library[:len(s.library)-200], sha1.Sum(nil))
+		s.pushFiles("shop", "1", nil, catalog.StateFailed, []pushedBinary{truncated})
+		wantMetric("1")
+		s.pushBinaries("shop", "2", nil, "shop")
+		wantMetric("0")
+	})
+}

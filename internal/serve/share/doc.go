@@ -8,6 +8,7 @@
 //   - changes.go reacts to changed packages and corrupt replicas, in proportion to their own files.
 //   - pass.go compares the whole directory with the catalog: when it is opened, daily, and after lost events or errors.
 //   - gaps.go retries the paths that have failed.
+//   - verify.go reads the copies to detect corruption: after the first pass, and daily.
 //
 // A single goroutine reads the catalog and changes the directory. It never waits for a download or a copy: workers write these to
 // temporary files (queue.go and stage.go), which it installs only if the catalog still serves them.

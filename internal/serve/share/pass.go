@@ -18,21 +18,11 @@ const page = 500
 // storeKinds are the kinds of key that requestOf accepts.
 var storeKinds = []symid.Kind{symid.KindPE, symid.KindPDB, symid.KindStore}
 
-// A phase says what a pass is doing.
-type phase int
-
-const (
-	noPass phase = iota
-	comparing
-	verifying
-)
-
 // passes is what a session knows about its passes. A pass compares the whole directory with the catalog.
 type passes struct {
-	phase      phase
-	endedAt    time.Time
-	took       time.Duration // to compare, in the last pass
-	verifiedAt time.Time     // zero until the files have been verified
+	comparing bool // a pass is running, or has to start at once
+	endedAt   time.Time
+	took      time.Duration // the last pass
 
 	repeat bool // another pass is needed soon
 	failed bool // there has been an error since the last pass began
@@ -52,7 +42,7 @@ const passRest = 10
 
 func (s *session) isPassDue() bool {
 	p, now := s.passes, s.deps.Now()
-	if now.Sub(p.verifiedAt) >= s.cfg.Rescan && !p.verifiedAt.IsZero() {
+	if p.comparing || now.Sub(p.endedAt) >= s.cfg.Rescan {
 		return true
 	}
 	wanted := p.repeat || s.queue.hasRoomForDropped() || s.gaps.hasRoomForOverflow() || s.hasRoomForOmitted()
@@ -63,7 +53,7 @@ func (s *session) isPassDue() bool {
 func (s *session) pass(ctx context.Context) error {
 	p, began := &s.passes, s.deps.Now()
 	p.repeat = p.repeat && p.endedAt.IsZero()
-	p.phase, p.failed, p.foreign = comparing, false, 0
+	p.comparing, p.failed, p.foreign = true, false, 0
 	s.queue.beginPass()
 	s.budget.beginPass()
 	s.gaps.overflow = 0
@@ -96,13 +86,8 @@ func (s *session) pass(ctx context.Context) error {
 	if !p.failed {
 		s.gaps.failure = nil
 	}
-	p.took = s.deps.Now().Sub(began)
-	if p.verifiedAt.IsZero() || began.Sub(p.verifiedAt) >= s.cfg.Rescan {
-		if err := s.verifyAll(ctx); err != nil {
-			return err
-		}
-	}
-	p.phase, p.endedAt = noPass, s.deps.Now()
+	p.comparing, p.endedAt = false, s.deps.Now()
+	p.took = p.endedAt.Sub(began)
 	return s.serve(ctx)
 }
 

@@ -22,12 +22,13 @@ type session struct {
 	gaps    gaps
 	passes  passes
 
-	workers   errgroup.Group
-	checkedAt time.Time
+	workers    errgroup.Group
+	checkedAt  time.Time
+	verifiedAt time.Time // zero until the files have been verified
 }
 
 func newSession(s *Share, t *tree) *session {
-	return &session{Share: s, tree: t, queue: newQueue(t), budget: newBudget(s.cfg.Unpacked), gaps: newGaps()}
+	return &session{Share: s, tree: t, queue: newQueue(t), budget: newBudget(s.cfg.Unpacked), gaps: newGaps(), passes: passes{comparing: true}}
 }
 
 // run returns when ctx ends, or with an error that wraps errReplaced.
@@ -39,14 +40,28 @@ func (s *session) run(ctx context.Context) error {
 		_ = s.tree.clearTmp() // the next session repeats it
 	}()
 	for {
-		err := s.pass(ctx)
-		for err == nil && !s.isPassDue() {
-			err = s.serveFor(ctx, s.cfg.Check)
+		err := s.keepUp(ctx, s.cfg.Check)
+		if err == nil && !s.passes.comparing && s.isVerificationDue() {
+			err = s.verifyAll(ctx)
 		}
-		if err != nil && !errors.Is(err, errResync) {
+		if err != nil {
 			return err
 		}
 	}
+}
+
+// keepUp makes a pass if one is due, and otherwise handles the news for some time.
+func (s *session) keepUp(ctx context.Context, d time.Duration) (err error) {
+	if s.isPassDue() {
+		err = s.pass(ctx)
+	} else {
+		err = s.serveFor(ctx, d)
+	}
+	if errors.Is(err, errResync) {
+		s.passes.comparing = true
+		return nil
+	}
+	return err
 }
 
 // serveFor calls serve whenever there is news, until some time has passed.
@@ -123,7 +138,7 @@ func (s *session) publishState() {
 		backlog += max(1, w.left)
 	}
 	s.publish(report{
-		backlog: backlog, comparing: s.passes.phase == comparing, verifying: s.passes.phase == verifying,
+		backlog: backlog, comparing: s.passes.comparing, verifying: s.isVerificationDue(),
 		problem: s.gaps.text(), progressAt: s.queue.progressAt(s.deps.Now()),
 	})
 }

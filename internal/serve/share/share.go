@@ -50,7 +50,7 @@ type Config struct {
 	Check  time.Duration // between checks of the directory and the disk; default 1 s
 	Retry  time.Duration // until a failed file is tried again; default 5 s
 	Repeat time.Duration // minimum pause before a pass that follows an error; default 15 s
-	Rescan time.Duration // between regular passes; default 24 h
+	Rescan time.Duration // between regular passes, and between verifications; default 24 h
 	Stall  time.Duration // without progress until that is a problem; default 5 min
 }
 

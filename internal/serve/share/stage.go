@@ -37,6 +37,11 @@ func (w worker) stage(ctx context.Context) (plain bool, err error) {
 			return false, fmt.Errorf("%w: %w", errDownload, err)
 		}
 		defer release()
+		if !w.tree.form.needsPlain(w.task.name) { // the share may link to it
+			if err := durable.Sync(downloaded); err != nil {
+				return false, err
+			}
+		}
 		return w.stageFrom(ctx, downloaded)
 	}
 	plain, err = w.stageFrom(ctx, w.blobs.Path(d))
@@ -68,7 +73,6 @@ func (w worker) stageFrom(ctx context.Context, blobPath string) (plain bool, err
 // stageCabinet links to a blob if its member has the right name, and otherwise copies it with another header.
 func (w worker) stageCabinet(ctx context.Context, b blob) error {
 	if fits(b.Info(), w.task.name) {
-		// A download is not synced. If it is incomplete after a power failure, the first pass replaces it.
 		if err := w.tree.link(b.file.Name(), w.task.tmp); !errors.Is(err, tooManyLinks) {
 			return err
 		}

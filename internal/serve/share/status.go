@@ -9,7 +9,7 @@ import (
 type Status struct {
 	Backlog   int           // files and changes that wait
 	Comparing bool          // the directory is not open or a pass is running, so the backlog may be larger
-	Verifying bool          // a pass is reading the files to detect corruption
+	Verifying bool          // the files are being read to detect corruption
 	Stalled   time.Duration // since the work that has waited longest last made progress; 0 if nothing waits
 	Problem   string        // the text for an alarm, or empty
 }

@@ -17,14 +17,18 @@ import (
 // verifyBurst is for how long the verification reads before it pauses for the same time.
 const verifyBurst = 50 * time.Millisecond
 
-// verifyAll reads the files that the node's scrub does not cover, and replaces the corrupt ones. It returns only the errors of serve.
+func (s *session) isVerificationDue() bool {
+	return s.verifiedAt.IsZero() || s.deps.Now().Sub(s.verifiedAt) >= s.cfg.Rescan
+}
+
+// verifyAll reads the files that the node's scrub does not cover, and replaces the corrupt ones. That can take hours, so all other work
+// continues in its pauses. It returns only the errors of keepUp.
 func (s *session) verifyAll(ctx context.Context) error {
-	s.passes.phase = verifying
 	var stop error
 	restedAt := s.deps.Now()
 	pause := func() error {
 		if stop == nil && s.deps.Now().Sub(restedAt) >= verifyBurst {
-			stop = s.serveFor(ctx, verifyBurst)
+			stop = s.keepUp(ctx, verifyBurst)
 			restedAt = s.deps.Now()
 		}
 		return stop
@@ -43,7 +47,7 @@ func (s *session) verifyAll(ctx context.Context) error {
 	if err := s.unlessFatal(ctx, err); err != nil {
 		return err
 	}
-	s.passes.verifiedAt = s.deps.Now()
+	s.verifiedAt = s.deps.Now()
 	return nil
 }
 

@@ -94,8 +94,9 @@ func (s *Shares) room(dir string) int64 {
 }
 
 const (
-	alarmEvery = 500 * time.Millisecond
-	stopWithin = 5 * time.Second
+	alarmEvery  = 500 * time.Millisecond
+	rewordAfter = 10 * time.Second // each new text of a standing alarm costs a Raft command
+	stopWithin  = 5 * time.Second
 )
 
 // Run updates the shares until ctx ends, and always returns nil. The node must be in a cluster. If the file system of a share hangs, Run
@@ -132,6 +133,8 @@ func (s *Shares) Run(ctx context.Context) error {
 
 // runAlarm updates the alarm, which covers both shares.
 func (s *Shares) runAlarm(ctx context.Context) error {
+	var standing string
+	var setAt time.Time
 	for s.cfg.Alarm != nil && sleep.For(ctx, alarmEvery) {
 		var problems []string
 		for _, t := range s.trees {
@@ -139,7 +142,12 @@ func (s *Shares) runAlarm(ctx context.Context) error {
 				problems = append(problems, text)
 			}
 		}
-		s.cfg.Alarm(catalog.AlarmShare, strings.Join(problems, "; "))
+		text := strings.Join(problems, "; ")
+		mayChange := standing == "" || text == "" || time.Since(setAt) >= rewordAfter
+		if text != standing && mayChange {
+			s.cfg.Alarm(catalog.AlarmShare, text)
+			standing, setAt = text, time.Now()
+		}
 	}
 	return nil
 }

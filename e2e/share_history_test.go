@@ -100,7 +100,22 @@ func (h *shareHistory) startAll() {
 	for _, n := range h.nodes {
 		n.start()
 	}
-	h.waitHealthy(len(h.nodes))
+	h.awaitHealthy()
+}
+
+// awaitHealthy clears the alarm that repeated corruption raises, as an operator would.
+func (h *shareHistory) awaitHealthy() {
+	h.t.Helper()
+	eventually(h.t, "a healthy cluster", func() error {
+		st, err := h.nodes[0].status()
+		if slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmSuspectDisk }) {
+			symkeep(h.t, "cluster", "alarms", "clear", "--code", string(catalog.AlarmSuspectDisk), "--server", h.nodes[0].url())
+		}
+		if err == nil && (!st.Healthy || len(st.Nodes) != len(h.nodes)) {
+			err = fmt.Errorf("%d nodes: %q", len(st.Nodes), st.Reasons)
+		}
+		return err
+	})
 }
 
 // do runs a command that must succeed.
@@ -295,7 +310,7 @@ func (h *shareHistory) killDuringStep() {
 	h.keeper().kill()
 	h.purgeAny()
 	h.keeper().start()
-	h.waitHealthy(len(h.nodes))
+	h.awaitHealthy()
 }
 
 // repair corrupts the replicas that the share has hard links to, and lets the scrub find them.
@@ -307,7 +322,7 @@ func (h *shareHistory) repair() {
 	}
 	h.push("app", nil, files...)
 	h.compare("a push")
-	h.waitHealthy(len(h.nodes))
+	h.awaitHealthy()
 	links, _ := filepath.Glob(filepath.Join(h.share("compressed"), "rot.pdb", "*", "rot.pd_"))
 	for _, f := range files {
 		sum := fmt.Sprintf("%x", sha256.Sum256(f.Bytes(f.form)))

@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"testing"
 
+	"symkeep/e2e/internal/shareaudit"
 	"symkeep/internal/store/bucket/buckettest"
 )
 
@@ -43,6 +44,8 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	checkServed(t, s.keys, s.n)
 	w.run(t, `symkeep symbolicate small.dmp`, 0, "crash.c:")
 	s.awaitFiles(t, "share/crash.pdb/*/crash.pd_", true)
+	s.awaitFiles(t, "unpacked/crash.pdb/*/crash.pdb", true)
+	s.changeCase(t)
 
 	w.run(t, `symkeep upstream add other `+upstream.url(), 0)
 	checkServed(t, keysOf(t, mustPush(t, upstream.url(), "other", newFixture(t, "other").path("good/windows/app.pdb"))), s.n)
@@ -60,7 +63,8 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	w.run(t, `symkeep token list --data-dir `+serviceHome+`\data`, 4, "its node is not running")
 	w.run(t, `symkeep fsck --data-dir `+serviceHome+`\data`, 0)
 
-	if err := errors.Join(os.RemoveAll(filepath.Join(s.home, "data")), os.RemoveAll(filepath.Join(s.home, "share"))); err != nil {
+	if err := errors.Join(os.RemoveAll(filepath.Join(s.home, "data")), os.RemoveAll(filepath.Join(s.home, "share")),
+		os.RemoveAll(filepath.Join(s.home, "unpacked"))); err != nil {
 		t.Fatal(err)
 	}
 	w.run(t, `symkeep backup restore all.bak --blobs blobs --data-dir `+serviceHome+`\data`, 0)
@@ -97,7 +101,7 @@ func (s *wineService) install(t *testing.T, bucketCredentials string) {
 	// As with the default settings, only the public port listens at the advertised address.
 	s.n.http = strings.Replace(s.n.http, "127.0.0.1", "127.0.0.2", 1)
 	s.write(t, config, fmt.Appendf([]byte(defaults), "advertise: 127.0.0.2\nhttp-addr: %s\npeer-addr: %s\ngossip-addr: %s\n"+
-		"share-dir: share\nbucket-credentials-file: Z:%s\n", s.n.http, s.n.peer, s.n.gossip, bucketCredentials))
+		"share-dir: share\nshare-unpacked-dir: unpacked\nbucket-credentials-file: Z:%s\n", s.n.http, s.n.peer, s.n.gossip, bucketCredentials))
 	s.run(t, `net start symkeep && symkeep service start`, 0)
 	s.run(t, `symkeep token create --role operator first --data-dir `+serviceHome+`\data >admin.token`, 0)
 	if t.Failed() {
@@ -287,4 +291,16 @@ func (w *wine) patchUDP(t *testing.T, name string) {
 		t.Fatalf("SIO_UDP_NETRESET occurs %d times, want 1: %v", n, err)
 	}
 	w.write(t, name, bytes.Replace(program, netReset, connReset, 1))
+}
+
+// changeCase pushes a name in two spellings, which are one directory on Windows.
+func (s *wineService) changeCase(t *testing.T) {
+	for no, name := range []string{"Tool", "tool"} {
+		m, dir := shareaudit.Module{Name: name, No: no}, t.TempDir()
+		if err := m.Write(shareaudit.FullPDB, dir, name); err != nil {
+			t.Fatal(err)
+		}
+		s.push(t, "tool", "Z:"+dir)
+		s.awaitFiles(t, "unpacked/Tool.pdb/"+m.Request(shareaudit.FullPDB).ID+"/Tool.pdb", true)
+	}
 }

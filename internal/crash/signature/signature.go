@@ -20,7 +20,7 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// version rises if the ids of some kinds of crashes change. Add a line to docs/upgrade.md when it does.
+// version rises if the ids of some kinds of crashes change. Add a line to docs/reference/upgrade-notes.md when it does.
 const version = 6
 
 // Limits of the rule, in calls.

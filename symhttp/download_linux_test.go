@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"strings"
@@ -257,4 +258,30 @@ func serverSocket(c *conn) (state, inode string) {
 		}
 	}
 	return "", ""
+}
+
+// TestRangesFromFiles sends parts that begin and end anywhere in blocks, through a socket that takes only a little at a time.
+func TestRangesFromFiles(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	content := noise(6<<20+17, 1)
+	cabinet := must(os.ReadFile(w.path(w.add(t, "foo.pdb", content, pdbKey).Digest)))
+	p := w.public(t)
+	p.Cache = newCache(t, 64<<20)
+	ln, dialNarrow := narrow(t)
+	clients := []*conn{dialNarrow(startAt(t, testConfig(), p, ln))}
+	p = w.public(t)
+	p.Cache = newCache(t, 64<<20)
+	clients = append(clients, dial(t, start(t, testConfig(), p)))
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for i := range 32 {
+		c, path, want := clients[i%2], pdbPath, content
+		if i%4 >= 2 {
+			path, want = pdbCab, cabinet
+		}
+		from := rnd.IntN(len(want)) >> (rnd.IntN(2) * 16)
+		to := from + rnd.IntN(len(want)-from)
+		c.send(t, request("GET", path, fmt.Sprintf("Range: bytes=%d-%d", from, to)))
+		must(c.receive("GET")).want(t, 206, want[from:to+1], nil)
+	}
 }

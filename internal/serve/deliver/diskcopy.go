@@ -61,16 +61,20 @@ func (f *replicaFile) Has(first, end int) bool {
 var errChanged = errors.New("the file has changed since it was verified")
 
 // Locate implements diskCopy.
-func (f *replicaFile) Locate(i int, _ time.Time) (blobstore.FileBlock, error) {
-	file, info, err := f.kept.Acquire()
+func (f *replicaFile) Locate(i int, since time.Time) (blobstore.FileBlock, error) {
+	file, err := f.kept.Acquire()
 	if err != nil {
 		return blobstore.FileBlock{}, err
 	}
-	if !blobstore.SameFile(f.info, info) {
+	if f.kept.Changed(f.info, since) {
 		f.kept.Release()
 		return blobstore.FileBlock{}, errChanged
 	}
-	return blobstore.FileBlock{KeptFile: f.kept, File: file, Off: f.body + f.runs[i].Off, Size: f.runs[i].Size}, nil
+	block := blobstore.FileBlock{KeptFile: f.kept, File: file, Off: f.body + f.runs[i].Off, Size: f.runs[i].Size}
+	for next := i + 1; next < min(i+1+blobstore.MoreBlocks, len(f.runs)) && f.Has(next, next+1); next++ {
+		block.More += f.runs[next].Size
+	}
+	return block, nil
 }
 
 // Discard implements diskCopy.

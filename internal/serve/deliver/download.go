@@ -79,7 +79,8 @@ func (d *Download) send(socket Socket) error {
 	return nil
 }
 
-// sendSome sends the head or the rest of the current block, and reports whether the socket had no room for all of it.
+// sendSome sends the head, or the rest of the current block with those that follow it in a file. It reports whether the socket had
+// no room for all of that.
 func (d *Download) sendSome(socket Socket) (full bool, err error) {
 	r := d.r
 	if len(r.head) > 0 {
@@ -91,18 +92,22 @@ func (d *Download) sendSome(socket Socket) (full bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	var n int
 	if e.block != nil {
-		n, err = socket.TryWrite(e.bytes())
-	} else {
-		n, err = socket.TrySendFile(e.file.File, e.off, e.size)
+		n, err := socket.TryWrite(e.bytes())
+		r.consume(e, n)
+		return n < e.size, err
 	}
-	r.consume(e, n)
-	if e.block == nil && isFileError(err) {
+	size := int(min(int64(e.size+e.file.More), r.left))
+	n, err := socket.TrySendFile(e.file.File, e.off, size)
+	r.consume(e, min(n, e.size))
+	if isFileError(err) {
 		r.discard(e.disk)
 		return false, nil // the next call loads the rest of the block
 	}
-	return n < e.size, err
+	if err == nil {
+		err = r.pass(n - e.size)
+	}
+	return n < size, err
 }
 
 func (d *Download) copyTo(w io.Writer) error {

@@ -34,7 +34,7 @@ func TestPausedClientHoldsNothing(t *testing.T) {
 // TestSlowClientHoldsNoRoom lets a client read 10 kB/s. It still caches its blocks for others.
 func TestSlowClientHoldsNoRoom(t *testing.T) {
 	simulate(t, []options{{remote: true, cache: room}}, func(t *testing.T, w *world, _ options) {
-		for at := time.Minute; at < 10*time.Minute; at += 31 * time.Second {
+		for at := time.Minute + time.Millisecond; at < 10*time.Minute; at += 31 * time.Second {
 			time.AfterFunc(at, func() {
 				if n := w.cache.InUse(); n > 0 {
 					t.Errorf("after %v, a slow client holds %d cached files", at, n)

@@ -328,6 +328,20 @@ func (r *reader) consume(e extent, n int) {
 	r.eachCursor(func(s *stream, _ *cursor) { s.finishIfUnused() })
 }
 
+// pass moves the reader past n bytes that were sent together with the previous block.
+func (r *reader) pass(n int) error {
+	for n > 0 {
+		e, err := r.current(midResponse)
+		if err != nil {
+			return err
+		}
+		step := min(n, e.size)
+		r.consume(e, step)
+		n -= step
+	}
+	return nil
+}
+
 // discard stops using a file that is unreadable or has changed. Loads replace its blocks.
 func (r *reader) discard(disk diskCopy) {
 	disk.Discard()

@@ -286,17 +286,15 @@ func (f *CachedFile) Locate(i int, since time.Time) (FileBlock, error) {
 	if err != nil {
 		return FileBlock{}, err
 	}
-	last, written := f.lastWrite()
-	file, info, err := f.kept.Acquire()
+	file, err := f.kept.Acquire()
 	if err != nil {
 		return FileBlock{}, f.reject(err)
 	}
-	latest, _ := f.lastWrite()
-	atRest := last != nil && latest == last // the cache itself has not written meanwhile
-	settled := atRest && b.checked.Sub(written) > settleTime(last)
-	trusted := time.Since(b.checked) <= TrustTime && (settled || b.checked.After(since))
+	last := f.lastInfo()
+	changed := last != nil && f.kept.Changed(last, since) && f.lastInfo() == last // else the cache itself has written meanwhile
+	trusted, more := f.trust(i, last, since)
 	switch {
-	case atRest && !SameFile(last, info):
+	case changed:
 		err = errNotCached
 	case !trusted:
 		err = f.verify(file, i, b)
@@ -305,13 +303,34 @@ func (f *CachedFile) Locate(i int, since time.Time) (FileBlock, error) {
 		f.kept.Release()
 		return FileBlock{}, f.reject(err)
 	}
-	return FileBlock{KeptFile: f.kept, File: file, Off: b.off, Size: b.size}, nil
+	return FileBlock{KeptFile: f.kept, File: file, Off: b.off, Size: b.size, More: more}, nil
 }
 
-func (f *CachedFile) lastWrite() (os.FileInfo, time.Time) {
+func (f *CachedFile) lastInfo() os.FileInfo {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
-	return f.info, f.written
+	return f.info
+}
+
+// trust reports whether a download that began at since may send block i without verifying it, and returns FileBlock.More. The caller
+// has compared the file with seen.
+func (f *CachedFile) trust(i int, seen os.FileInfo, since time.Time) (trusted bool, more int) {
+	f.c.mu.Lock()
+	defer f.c.mu.Unlock()
+	now := time.Now()
+	atRest := seen != nil && seen == f.info
+	isTrusted := func(b cachedBlock) bool {
+		settled := atRest && b.checked.Sub(f.written) > settleTime(seen)
+		return now.Sub(b.checked) <= TrustTime && (settled || b.checked.After(since))
+	}
+	end := f.blocks[i].off + int64(f.blocks[i].size)
+	for _, next := range f.blocks[i+1 : min(i+1+MoreBlocks, len(f.blocks))] {
+		if next.size == 0 || next.off != end+int64(more) || !isTrusted(next) {
+			break
+		}
+		more += next.size
+	}
+	return isTrusted(f.blocks[i]), more
 }
 
 var verifyBuffers = sync.Pool{New: func() any { return new([128 << 10]byte) }}
@@ -348,7 +367,7 @@ func (f *CachedFile) ReadBlock(buf []byte, i int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := f.kept.Acquire()
+	file, err := f.kept.Acquire()
 	if err != nil {
 		return nil, err
 	}

@@ -166,14 +166,14 @@ func TestKeptFilesAreBounded(t *testing.T) {
 			path := filepath.Join(dir, fmt.Sprint(i))
 			os.WriteFile(path, nil, 0o644)
 			last = all.File(path)
-			f, _, err := last.Acquire()
+			f, err := last.Acquire()
 			if err != nil {
 				t.Fatal(err)
 			}
 			opened = append(opened, f)
 			last.Release()
 		}
-		if f, _, _ := last.Acquire(); f != opened[len(opened)-1] || countOpen() != blobstore.MaxKeptFiles {
+		if f, _ := last.Acquire(); f != opened[len(opened)-1] || countOpen() != blobstore.MaxKeptFiles {
 			t.Errorf("%d files are open, want the last %d", countOpen(), blobstore.MaxKeptFiles)
 		}
 		time.Sleep(3 * time.Second)

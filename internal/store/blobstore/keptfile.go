@@ -15,6 +15,8 @@ const (
 	maxKeptFiles = 16
 	// keepFilesFor bounds how long a descriptor stays idle, because it keeps the disk space of a file that has been deleted.
 	keepFilesFor = 2 * time.Second
+	// recheckAfter is how long a running download uses a file without looking at its attributes again.
+	recheckAfter = 5 * time.Millisecond
 )
 
 // KeptFiles keeps the most recently used files open, so that the next request doesn't have to open them again. The zero value is
@@ -32,7 +34,8 @@ type KeptFile struct {
 
 	file    *os.File // nil while it is closed
 	users   int
-	retired bool // the descriptor is closed as soon as it is idle
+	matched time.Time // when Changed last found the open file unchanged
+	retired bool      // the descriptor is closed as soon as it is idle
 }
 
 // File returns a new KeptFile. It does not access the disk.
@@ -75,28 +78,40 @@ func closeFiles(files []*os.File) {
 	}
 }
 
-// Acquire returns the open file with its present attributes. Unless it fails, the caller must call Release, and should do so before
-// it waits for a client.
-func (k *KeptFile) Acquire() (*os.File, os.FileInfo, error) {
+// Acquire returns the open file. Unless it fails, the caller must call Release, and should do so before it waits for a client.
+func (k *KeptFile) Acquire() (*os.File, error) {
 	k.all.mu.Lock()
 	k.users++
 	k.all.idle.Delete(k)
 	file := k.file
 	k.all.mu.Unlock()
-
-	var info os.FileInfo
-	var err error
-	if file == nil {
-		file, err = k.open()
+	if file != nil {
+		return file, nil
 	}
-	if err == nil {
-		info, err = file.Stat()
-	}
+	file, err := k.open()
 	if err != nil {
 		k.Release()
-		return nil, nil, err
 	}
-	return file, info, nil
+	return file, err
+}
+
+// Changed reports whether the acquired file no longer matches want, for a download that began at since. Each download looks at
+// least once, unless another one has done so meanwhile.
+func (k *KeptFile) Changed(want os.FileInfo, since time.Time) bool {
+	now := time.Now()
+	k.all.mu.Lock()
+	file, matched := k.file, k.matched
+	k.all.mu.Unlock()
+	if matched.After(since) && now.Sub(matched) < recheckAfter {
+		return false
+	}
+	if info, err := file.Stat(); err != nil || !SameFile(want, info) {
+		return true
+	}
+	k.all.mu.Lock()
+	defer k.all.mu.Unlock()
+	k.matched = now
+	return false
 }
 
 func (k *KeptFile) open() (*os.File, error) {
@@ -113,7 +128,7 @@ func (k *KeptFile) open() (*os.File, error) {
 	}
 	k.all.mu.Lock()
 	if k.file == nil {
-		k.file = opened
+		k.file, k.matched = opened, time.Time{}
 	}
 	file := k.file
 	k.all.mu.Unlock()
@@ -157,10 +172,15 @@ func (k *KeptFile) settle() []*os.File {
 	return k.all.takeIdle(maxKeptFiles)
 }
 
+// MoreBlocks bounds the blocks in FileBlock.More.
+const MoreBlocks = 3
+
 // A FileBlock is the position of a verified block in an open file. The caller must call Release.
 type FileBlock struct {
 	*KeptFile
 	File *os.File
 	Off  int64
 	Size int
+	// More is the size of the verified blocks that directly follow, both in the file and in the form. One call can send them too.
+	More int
 }

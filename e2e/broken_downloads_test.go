@@ -22,9 +22,10 @@ var breakPoints = []int64{8 << 10, 1 << 20, 12 << 20}
 type breakage struct {
 	name string
 	// route returns the URL for a client, and the valve on its way.
-	route   func(t *testing.T, after int64) (string, *valve)
-	options clientOptions
-	fault   func(t *testing.T)
+	route       func(t *testing.T, after int64) (string, *valve)
+	behindProxy bool // the valve sees the connections of a proxy
+	options     clientOptions
+	fault       func(t *testing.T)
 	// want has what each family of clients may have cached afterwards, besides the exact file. Other families don't take part.
 	want map[clientFamily][]cacheState
 }
@@ -90,7 +91,7 @@ func TestBrokenDownloads(t *testing.T) {
 			fault: func(*testing.T) { time.Sleep(15 * time.Second) }, want: noRetry},
 		{name: "HAProxy failover", route: to("http", b.addr), fault: failover, want: proxied},
 		{name: "HAProxy failover with TLS", route: to("https", b.secure), options: clientOptions{cert: &cert}, fault: failover, want: orderly},
-		{name: "nginx failover", fault: restart, want: proxied, route: func(t *testing.T, after int64) (string, *valve) {
+		{name: "nginx failover", behindProxy: true, fault: restart, want: proxied, route: func(t *testing.T, after int64) (string, *valve) {
 			v := newValve(t, n.http, after) // behind nginx, which reads a cacheable file at full speed
 			url, _ := startNginx(t, slices.Repeat([]*node{{http: v.addr}}, 3), nil)
 			return url, v
@@ -147,6 +148,10 @@ func (tt breakage) run(t *testing.T, clients []cachingClient) {
 		output := <-a.output
 		got := a.inspect(t, a.cache)
 		t.Logf("%s, broken after %d bytes, has cached %s", a.name, a.after, got)
+		// Whether a retry corrupts the file depends on where elfutils allocates its next handle, so no retry may happen at all.
+		if a.family == elfutilsFamily && a.valve.connections.Load() > 1 && !tt.behindProxy {
+			t.Errorf("%s has repeated its request:\n%s", a.name, output)
+		}
 		if got == cachedExact {
 			continue
 		}

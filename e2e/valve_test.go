@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -16,9 +17,10 @@ import (
 // A valve is a TCP relay that stops a response after some bytes until it is opened, so that a test can break the download at that
 // point. It passes an orderly end on as an orderly end, and a reset as a reset.
 type valve struct {
-	addr    string
-	reached chan struct{} // closed when a response has been stopped
-	open    func()
+	addr        string
+	reached     chan struct{} // closed when a response has been stopped
+	open        func()
+	connections atomic.Int32
 }
 
 func newValve(t testing.TB, server string, after int64) *valve {
@@ -40,6 +42,7 @@ func newValve(t testing.TB, server string, after int64) *valve {
 			if err != nil {
 				return
 			}
+			v.connections.Add(1)
 			go relayWithPause(client, server, after, func() {
 				reach()
 				<-opened

@@ -2,6 +2,7 @@ package node
 
 import (
 	"archive/zip"
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -153,6 +155,46 @@ func TestZipForHTTP10(t *testing.T) {
 		n.blobs.Quarantine(last.digest(), "lost")
 		if _, body, err := download("GET"); err == nil {
 			t.Errorf("an incomplete download ends normally after %d bytes", len(body))
+		}
+	})
+}
+
+// TestZipWithPausedClient expects that a pause is allowed, and that a purge doesn't wait for its end.
+func TestZipWithPausedClient(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		id := n.push("app", breakpad(1, 4<<20))
+		_, want := n.get(zipPath(id))
+		download := func(meanwhile func()) ([]byte, error) {
+			conn, err := testNet.DialContext(t.Context(), "tcp", n.httpAdvertised)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", zipPath(id), n.httpAdvertised)
+			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			meanwhile()
+			return io.ReadAll(resp.Body)
+		}
+		if got, err := download(func() { time.Sleep(10 * time.Minute) }); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("after a pause: %d of %d bytes, %v", len(got), len(want), err)
+		}
+		_, err := download(func() {
+			if err := n.PurgePackage(t.Context(), id, api.DeleteRequest{}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(30 * time.Second)
+			const counted = `symkeep_http_broken_downloads_total{cause="purge"} 1`
+			if _, metrics := n.get("/metrics"); !bytes.Contains(metrics, []byte(counted)) {
+				t.Errorf("the metrics have no line %s", counted)
+			}
+		})
+		if err == nil {
+			t.Error("the download of a purged package was completed")
 		}
 	})
 }

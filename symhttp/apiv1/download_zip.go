@@ -157,10 +157,10 @@ func (h zipDownloads) writeArchive(ctx context.Context, w io.Writer, conn net.Co
 	}
 	for _, f := range contents.Files {
 		if _, err := goodPackage(ctx, h.node, contents.Package); err != nil { // it may be deleted or purged during the download
-			if errors.Is(err, catalog.ErrUnavailable) {
-				return err
+			if errors.Is(err, catalog.ErrConflict) || errors.Is(err, catalog.ErrNotFound) {
+				return fmt.Errorf("%w: %w", deliver.ErrPurged, err)
 			}
-			return fmt.Errorf("%w: %w", deliver.ErrPurged, err)
+			return err
 		}
 		if f.Size == 0 { // an empty file has no blob
 			err = archive.Add(f.Local, nil)

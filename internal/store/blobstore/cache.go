@@ -45,6 +45,7 @@ type Cache struct {
 
 	working  sync.WaitGroup // writes, and deletions in the background
 	deleting sync.Mutex     // held while files are chosen and deleted
+	listed   time.Time      // when dropMissing last ran; guarded by deleting
 
 	mu      sync.Mutex // also guards the state of each CachedFile
 	files   lru.Map[CacheKey, *CachedFile]

@@ -18,8 +18,12 @@ import (
 // This file manages the directory of a Cache. The directory may be a mount or a link to another disk, may contain the files of other
 // programs, and may be deleted at any time.
 
-// unfitFor is how long nothing new is cached after the disk failed.
-const unfitFor = time.Minute
+const (
+	// unfitFor is how long nothing new is cached after the disk failed.
+	unfitFor = time.Minute
+	// listEvery is how often the cache looks for files that have been deleted.
+	listEvery = 30 * time.Second
+)
 
 func cacheFileName(key CacheKey, serial uint64) string {
 	return fmt.Sprintf("%s.%d.%s", key.Digest, serial, key.Form)
@@ -67,16 +71,35 @@ func (c *Cache) restoreDir() error {
 	if target, err := os.Readlink(c.dir); err == nil {
 		return fmt.Errorf("it is a link to %s, which does not exist: create that directory, or remove the link", target)
 	}
+	c.dropMissing()
+	c.log.Warn("the download cache directory was deleted, creating it again", "path", c.dir)
+	return os.Mkdir(c.dir, 0o755)
+}
+
+// dropMissing forgets the files that someone has deleted, so that they no longer count towards the limit. The caller holds c.deleting.
+func (c *Cache) dropMissing() {
+	c.listed = time.Now()
 	c.mu.Lock()
-	for _, f := range slices.Collect(c.files.Values()) {
-		if f.size > 0 {
-			c.drop(f)
+	missing := map[string]*CachedFile{}
+	for f := range c.files.Values() {
+		if f.stored > 0 {
+			missing[filepath.Base(f.path)] = f
 		}
 	}
 	c.mu.Unlock()
+	entries, err := os.ReadDir(c.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return // the next write reports it
+	}
+	for _, entry := range entries {
+		delete(missing, entry.Name())
+	}
+	c.mu.Lock()
+	for _, f := range missing {
+		c.drop(f)
+	}
+	c.mu.Unlock()
 	c.deleteDropped()
-	c.log.Warn("the download cache directory was deleted, creating it again", "path", c.dir)
-	return os.Mkdir(c.dir, 0o755)
 }
 
 // pauseCaching reports a failure of the directory, and leaves it alone for a while.
@@ -109,8 +132,16 @@ func (c *Cache) capacity() (int64, error) {
 	return min(c.max, c.Bytes()-excess), err
 }
 
-// shrinkForOwnDisk evicts files if the disk of the directory is too full for caches.
-func (c *Cache) shrinkForOwnDisk() {
+// tidy notices deleted files. If the directory is on another disk, it also evicts files if that disk is too full for caches.
+func (c *Cache) tidy() {
+	c.deleting.Lock()
+	if time.Since(c.listed) >= listEvery {
+		c.dropMissing()
+	}
+	c.deleting.Unlock()
+	if !c.onOtherDisk() {
+		return
+	}
 	if excess, err := c.diskExcess(); err == nil && excess > 0 {
 		c.Shrink(excess)
 	}

@@ -63,6 +63,18 @@ func TestCacheDirectoryIsCreatedAgain(t *testing.T) {
 	}
 }
 
+func TestCacheForgetsDeletedFiles(t *testing.T) {
+	s, c := openCacheWith(t, blobstore.Config{Dir: t.TempDir(), FS: &fullFS{}}, 1000)
+	s.SetCaches(c)
+	mustFill(t, c, raw(1, 300))
+	deleted := onlyFile(t, s)
+	mustFill(t, c, raw(2, 200))
+	os.Remove(deleted)
+	if s.ShrinkCaches(); c.Bytes() != 200 {
+		t.Errorf("Bytes = %d, want the 200 that are left", c.Bytes())
+	}
+}
+
 func TestCacheDeletesOnlyItsOwnFiles(t *testing.T) {
 	target, digest := t.TempDir(), layoutOf(nil).Blob.String()
 	foreign := []string{"notes.txt", digest, digest + ".1.raw.bak", digest + ".x.raw", digest + ".1.pdb", "abc.1.raw"}

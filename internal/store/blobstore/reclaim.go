@@ -31,7 +31,7 @@ type essential interface {
 // A movable cache may be on another disk. It then follows the usage of that disk, and is no help if the store needs space.
 type movable interface {
 	onOtherDisk() bool
-	shrinkForOwnDisk()
+	tidy()
 }
 
 // cachesOnDisk returns the caches that share the disk with the store. The caller has locked s.evicting.
@@ -53,8 +53,8 @@ func (s *Store) ShrinkCaches() {
 	s.evicting.Lock()
 	defer s.evicting.Unlock()
 	for _, c := range s.caches {
-		if m, ok := c.(movable); ok && m.onOtherDisk() {
-			m.shrinkForOwnDisk()
+		if m, ok := c.(movable); ok {
+			m.tidy()
 		}
 	}
 	sp, err := s.Space()

@@ -132,7 +132,7 @@ func TestShippedKernelIsGap(t *testing.T) {
 	write(t, filepath.Join(dir, "Image"), strings.Repeat("\x00", 0x38)+"ARM\x64"+strings.Repeat("\x01", 1000))
 	const ship = `mkdir dist; echo 'int main(void) { return 0; }' | gcc -g -Wl,--build-id -xc - -o dist/app; mv Image dist
 		symkeep push dist; ! symkeep release check device 1 dist`
-	if out := followRecipe(t, n, dir, ship); !strings.Contains(out, "Linux kernel image") {
+	if out := followRecipe(t, n, dir, ship); !strings.Contains(out, "Linux kernel") || !strings.Contains(out, "vmlinux") {
 		t.Errorf("the check doesn't report the kernel:\n%s", out)
 	}
 	followRecipe(t, n, dir, "symkeep release accept device Image; symkeep release check device 1 dist")

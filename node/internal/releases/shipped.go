@@ -100,9 +100,12 @@ func (c *checker) reportChangedCopy(g *program) {
 	file := path.Join(x.folder, g.main.name)
 	x.folder, x.old = "", true
 	x.text = "The shipped file differs from the pushed file with the same name, and has no build ID to match them by."
-	x.next = "Link with a build ID and push again. For third-party files, push the exact copy that you ship, or accept the gap by file name."
+	x.next = adviceOnBuildID + " For third-party files, push the exact copy that you ship, or accept the gap by file name."
 	c.addGap(x, file)
 }
+
+// adviceOnBuildID warns about firmware, which a misplaced build ID makes unbootable.
+const adviceOnBuildID = "Link with a build ID and push again. For firmware, read `symkeep findings ELF-NOID` first."
 
 const adviceOnUnpushed = "Push its symbols. If it is a third-party file without symbols, push the file itself, because stack traces " +
 	"need its unwind information, and then accept the gap."

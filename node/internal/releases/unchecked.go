@@ -14,7 +14,7 @@ import (
 func uncheckedGap(f catalog.Finding) gap {
 	if f.Code == "GEN-CONTAINER" && f.Message != "" {
 		return gap{kind: api.GapUnchecked, text: fmt.Sprintf("A shipped file could not be checked: %.500s.", f.Message),
-			next: "Check a directory with its contents instead, such as the one it was built from. To skip the file, accept the gap."}
+			next: "Check a directory with its contents instead, such as the one it was built from, or for a kernel its vmlinux. To skip the file, accept the gap."}
 	}
 	return gap{kind: api.GapUnchecked, text: "A shipped file cannot be read (" + f.Code + ").",
 		next: "If it is an installer, an archive or a link, check a directory with its contents instead. To skip the file, accept the gap."}

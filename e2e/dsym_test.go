@@ -297,3 +297,35 @@ func TestDSYMScriptSurvives(t *testing.T) {
 		}
 	}
 }
+
+// A miss is not remembered for another token, nor while an internal upstream is down.
+func TestDSYMMissLimits(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	uuid := buildUniversal(t, dir, "Shop")["arm64"]
+	n := newCluster(t, 1, nil).nodes[0]
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "shop", "--version", "1", "--sources", filepath.Join(dir, "out"))
+	mustRun(t, 0, "", "upstream", "add", "site", "http://127.0.0.1:1", "--own", "--protocol", "debuginfod", "--server", n.url())
+	mustRun(t, 0, "", "cluster", "access", "--debuggers", "token", "--data-dir", n.dir)
+	token := func(args ...string) string {
+		return strings.TrimSpace(mustRun(t, 0, "", append([]string{"token", "create", "--data-dir", n.dir, "--debugger"}, args...)...).stdout)
+	}
+	other, all := token("other", "--product", "other"), token("all")
+	proxy, count := countRequests(t, n)
+	cache := t.TempDir()
+	lookUp := func(token, uuid string) dsymResult {
+		r := mustRun(t, 0, "", "dsym-for-uuid", "--dsym-cache", cache, "--server", proxy+"/t/"+token, uuid)
+		return parsePlist[map[string]dsymResult](t, []byte(r.stdout))[uuid]
+	}
+	if got := lookUp(other, uuid); got.DBGDSYMPath != "" || count.Load() != 1 {
+		t.Errorf("result for another product's token = %+v after %d requests, want a miss after one", got, count.Load())
+	}
+	if got := lookUp(all, uuid); got.DBGDSYMPath == "" || got.DBGSourcePath == "" {
+		t.Errorf("result after the other token's miss = %+v, want the dSYM and its sources", got)
+	}
+	for range 2 {
+		if got := lookUp(all, "0A1B2C3D-0000-3000-8000-00000000C0DE"); !strings.Contains(got.DBGError, "upstream") {
+			t.Errorf("result while the upstream is down = %+v, want that as the reason", got)
+		}
+	}
+}

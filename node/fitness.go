@@ -105,7 +105,10 @@ func (n *Node) runHandOvers(ctx context.Context) error {
 func (n *Node) handOverForNetwork(ctx context.Context) (tried bool) {
 	switch view, voters := n.members.Health(), n.leader.Voters(); {
 	case view.Unreachable(voters):
-		n.HandOverToFit(ctx, errUnreachable)
+		n.log.Warn("stepping down as leader", "node", n.name, "err", errUnreachable)
+		if err := n.memberChanges.HandOver(ctx, ""); err != nil { // even a voter with a bad disk is better
+			n.log.Warn("cannot transfer leadership", "node", n.name, "err", err)
+		}
 	case view.Stranded(voters): // a transfer would have to send the log to the successor first
 		n.log.Warn("stepping down as leader", "node", n.name, "err", errIsolated)
 		n.stream.Load().Pause(strandedPause)

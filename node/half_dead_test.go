@@ -173,6 +173,20 @@ func TestUnreachableLeader(t *testing.T) {
 	})
 }
 
+// TestUnreachableLeaderWithBestDisk expects that lagging disks don't keep the other voters from taking over.
+func TestUnreachableLeaderWithBestDisk(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startFaultyCluster(t)
+		old, others := leaderOf(t, c.nodes...)
+		for _, n := range others {
+			c.syncDelay[n].Store(int64(200 * time.Millisecond))
+		}
+		eventually(t, time.Minute, func() bool { return len(old.fsm.Alarms()) == 2 }, func() string { return "the followers have no alarms" })
+		defer c.block(others, []*testNode{old})()
+		leaderOf(t, others...)
+	})
+}
+
 // TestLeaderLosesLargePackets has a leader whose heartbeats arrive, but not its larger log entries.
 func TestLeaderLosesLargePackets(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {

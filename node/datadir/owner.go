@@ -88,15 +88,17 @@ func (o owner) takeLinked(path string) error {
 // take changes the owner of root's files in a tree. It follows no links.
 func (o owner) take(root *os.Root, top string) error {
 	return fs.WalkDir(root.FS(), top, func(path string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+		var info fs.FileInfo
+		if err == nil {
+			info, err = root.Lstat(path)
 		}
-		if e.IsDir() && e.Name() == "lost+found" {
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // the node is running, which the caller reports
+			return nil
+		case err != nil:
+			return err
+		case e.IsDir() && e.Name() == "lost+found":
 			return fs.SkipDir
-		}
-		info, err := root.Lstat(path)
-		if err != nil {
-			return err
 		}
 		if current, _ := ownerOf(info); current.uid != 0 || isHardLink(info) {
 			return nil

@@ -35,9 +35,9 @@ type FsckConfig struct {
 	Logger  *slog.Logger
 }
 
-// Fsck reads everything in a data directory and compares its parts with each other. Without Repair it changes
-// nothing, except that it gives root's files back to the node's user. The report lists the problems. An error means that the check itself failed. No node may run
-// on the directory.
+// Fsck reads everything in a data directory and compares its parts with each other. Without Repair it changes no content,
+// but it still gives root's files back to the node's user. The report lists the problems. An error means that the check
+// itself failed. No node may run on the directory.
 func Fsck(ctx context.Context, cfg FsckConfig) (api.FsckReport, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -88,17 +88,17 @@ func (c *fsck) run(ctx context.Context) (err error) {
 	if err := c.identity(); err != nil {
 		return inUse(c.cfg.DataDir, err)
 	}
-	in, err := c.checkStores(ctx)
+	sv, err := c.checkStores(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, in.close()) }()
+	defer func() { err = errors.Join(err, sv.close()) }()
 	if err := c.blobs(ctx); err != nil {
 		return inUse(c.cfg.DataDir, err)
 	}
 	c.compareIndex()
-	if in.fsm != nil && in.catalogErr == nil {
-		if err := c.compareCatalog(ctx, in.fsm); err != nil {
+	if sv.fsm != nil && sv.catalogErr == nil {
+		if err := c.compareCatalog(ctx, sv.fsm); err != nil {
 			return err
 		}
 	}

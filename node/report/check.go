@@ -32,6 +32,9 @@ const (
 func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	c := r.leader.Raft()
 	if c == nil {
+		if refusal := r.changes.Refused(); refusal != nil {
+			return api.CheckReport{}, fmt.Errorf("this node has not joined its cluster: %v: %w", refusal, catalog.ErrUnavailable)
+		}
 		return api.CheckReport{}, leader.ErrNoCluster
 	}
 	if err := r.cfg.Excluded(); err != nil { // a removed node would report that all other members are down

@@ -384,7 +384,7 @@ func (c *checker) reportMissingLines(g *program) {
 		c.addNote(x, g.main.name)
 		return
 	case g.main.id == "":
-		x.text, x.next = "Debuggers cannot request symbols because the binary has no build ID.", "Link with a build ID and push again."
+		x.text, x.next = "Debuggers cannot request symbols because the binary has no build ID.", adviceOnBuildID
 		x.old = x.old && (old == nil || old.main.id == "")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced && p.lines }):
 		x.text, x.next = "The ID belongs to another product, so users with access to all products are served that product's file, which has no line information.", "Push again with a token for both products."

@@ -27,7 +27,15 @@ const (
 // A platform is a system and an architecture. Each is empty if it is not known.
 type platform struct{ system, arch string }
 
+// microcontrollers names the ELF machines that don't run Linux. The catalog stores their numbers.
+var microcontrollers = map[string]string{
+	"0x2c": "TriCore", "0x53": "AVR", "0x69": "MSP430", "0x89": "VideoCore", "0x8d": "C2000", "0x90": "PRU", "0xad": "RX", "0xc5": "RL78",
+}
+
 func (p platform) String() string {
+	if name := microcontrollers[p.arch]; name != "" {
+		return name
+	}
 	if p.system == webAssembly || p.arch == symfile.ArchAnyCPU {
 		return p.system
 	}

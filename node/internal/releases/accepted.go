@@ -56,6 +56,7 @@ func newAcceptanceIndex(all []catalog.Acceptance, versions *ancestry) acceptance
 		}
 		on, name := path.Split(a.Pattern)
 		on, _, _ = strings.Cut(on, "/")
+		on = currentName(on)
 		if a.Scoped() {
 			x.addFile(a, on)
 			continue

@@ -51,10 +51,16 @@ func newPattern(text string) pattern {
 }
 
 // A gapFile describes one file of a gap, normalized with foldPattern so that patterns can be matched against it.
-type gapFile struct{ pkg, system, platform, name, path string }
+type gapFile struct {
+	pkg, system, platform, name, path string
+	controller                        string // the name of a microcontroller, for which platform is the former one, such as linux-0x53
+}
 
 func newGapFile(g gap, file string) gapFile {
 	s := gapFile{pkg: foldPattern(string(g.pkg)), system: foldPattern(g.platform.system), platform: foldPattern(g.platform.String())}
+	if microcontrollers[g.platform.arch] != "" {
+		s.controller, s.platform = s.platform, foldPattern(g.platform.system+" "+g.platform.arch)
+	}
 	if file != "" {
 		s.name, s.path = foldPattern(path.Base(file)), "/"+foldPattern(path.Join(g.folder, file))+"/"
 	}
@@ -75,12 +81,16 @@ func (p pattern) matches(s gapFile, names map[string]bool) bool {
 	if mayBePath && p.inPath.Match(s.path) {
 		return true
 	}
-	// A pattern matches a platform only if it starts with the full name of the system, so win* matches only files.
-	if !strings.HasPrefix(p.text, s.system) {
+	return p.matchesOn(s.system, s.platform, s) || (s.controller != "" && p.matchesOn(s.controller, s.controller, s))
+}
+
+// matchesOn matches a platform only if the pattern starts with the full name of its system, so win* matches only files.
+func (p pattern) matchesOn(system, platform string, s gapFile) bool {
+	if !strings.HasPrefix(p.text, system) {
 		return false
 	}
-	matchesPlatform := p.text == s.system || p.whole.Match(s.platform)
-	matchesName := p.whole.Match(s.platform + "/" + s.name)
-	matchesPath := p.below != nil && p.platform.Match(s.platform) && p.below.Match(s.path)
+	matchesPlatform := p.text == system || p.whole.Match(platform)
+	matchesName := p.whole.Match(platform + "/" + s.name)
+	matchesPath := p.below != nil && p.platform.Match(platform) && p.below.Match(s.path)
 	return matchesPlatform || matchesName || matchesPath
 }

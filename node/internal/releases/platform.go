@@ -42,6 +42,11 @@ func (p platform) String() string {
 	return strings.TrimSpace(p.system + " " + p.arch)
 }
 
+// currentName converts a platform from a stored acceptance, which may be a microcontroller under a name such as "Linux 0x53".
+func currentName(stored string) string {
+	return cmp.Or(microcontrollers[strings.TrimPrefix(stored, linux+" ")], stored)
+}
+
 // mayBe reports whether the known parts of p are those of o.
 func (p platform) mayBe(o platform) bool {
 	system := p.system == "" || p.system == o.system || p.system == windows && o.system == dotNET // both have DLLs and PDBs

@@ -85,8 +85,10 @@ func TestBrokenDownloads(t *testing.T) {
 	for _, tt := range []breakage{
 		{name: "kill", route: to("http", n.http), fault: restart, want: direct},
 		{name: "kill over TLS", route: to("https", n.http), options: clientOptions{[]string{retryLimit}, &cert}, fault: restart, want: noRetry},
-		{name: "restart over TLS", route: to("https", n.http), options: clientOptions{cert: &cert}, fault: stopAndStart, want: orderly},
-		{name: "restart behind TLS passthrough", route: to("https", passthrough.secure), options: clientOptions{cert: &cert}, fault: stopAndStart, want: orderly},
+		{name: "restart over TLS", route: to("https", n.http), options: clientOptions{cert: &cert},
+			fault: stopAndStart, want: orderly},
+		{name: "restart behind TLS passthrough", route: to("https", passthrough.secure), options: clientOptions{cert: &cert},
+			fault: stopAndStart, want: orderly},
 		{name: "timeout of the client", route: to("http", n.http), options: clientOptions{env: []string{retryLimit, "DEBUGINFOD_TIMEOUT=5"}},
 			fault: func(*testing.T) { time.Sleep(15 * time.Second) }, want: noRetry},
 		{name: "HAProxy failover", route: to("http", b.addr), fault: failover, want: proxied},

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -72,7 +73,7 @@ func relayWithPause(client *net.TCPConn, addr string, after int64, pause func())
 		pause()
 		_, err = io.Copy(client, server)
 	}
-	if err != nil && err != io.EOF { //nolint:errorlint // CopyN returns it unwrapped
+	if err != nil && !errors.Is(err, io.EOF) {
 		awaitRead(client)
 		client.SetLinger(0)
 		return

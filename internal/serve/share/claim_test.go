@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/share"
@@ -125,7 +126,11 @@ func TestDirectoryChanges(t *testing.T) {
 	for name, change := range map[string]func(n *node){
 		"emptied":              remove(".tmp", "000Admin", "a.pdb", "pingme.txt", ".symkeep-share"),
 		"only the marker left": remove("000Admin", "a.pdb", "pingme.txt"),
-		"moved aside":          func(n *node) { os.Rename(n.dir, n.dir+"-aside") },
+		"one name removed": func(n *node) {
+			time.Sleep(20 * time.Millisecond) // file times are coarse
+			remove("a.pdb")(n)
+		},
+		"moved aside": func(n *node) { os.Rename(n.dir, n.dir+"-aside") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachForm(t, func(t *testing.T, n *node) {

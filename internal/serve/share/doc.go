@@ -6,7 +6,8 @@
 // asks the catalog, and reconcile.go makes the folder match. Everything else only decides which paths to reconcile, and when:
 //
 //   - changes.go reacts to changed packages and corrupt replicas, in proportion to their own files.
-//   - pass.go compares the whole directory with the catalog: when it is opened, daily, and after lost events or errors.
+//   - pass.go compares the whole directory with the catalog: when it is opened, daily, after lost events and errors, and
+//     after someone else has changed its root.
 //   - gaps.go retries the paths that have failed.
 //   - verify.go reads the copies to detect corruption: after the first pass, and daily.
 //

@@ -27,7 +27,7 @@ type gaps struct {
 	overflow  int              // further files, since the last pass began
 	recovered bool             // a download that had failed has succeeded since the last check
 
-	failure  error  // the first error that is not about a single file
+	failure  error  // the first error that is not about a single file; the next pass replaces or clears it
 	twoTiers string // the name of index2.txt, if there is one
 }
 

@@ -106,6 +106,7 @@ func (s *session) serve(ctx context.Context) error {
 			s.checkedAt = s.deps.Now()
 			s.enforceLimits()
 			s.retryGaps()
+			s.passes.repeat = s.passes.repeat || s.tree.changedByOthers()
 			s.gaps.twoTiers = s.tree.twoTierFile()
 		}
 		s.startTasks(ctx)
@@ -126,7 +127,7 @@ func (s *session) fail(err error) {
 	if err == nil {
 		return
 	}
-	if s.gaps.failure == nil {
+	if !s.passes.failed {
 		s.gaps.failure = err
 	}
 	s.passes.repeat, s.passes.failed = true, true

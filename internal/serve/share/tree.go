@@ -35,6 +35,7 @@ type tree struct {
 	ignoresCase                   bool // the file system does
 
 	otherSpellings map[string][]string // the entries of the root that are not in lower case, by symid.Lower
+	rootTime       time.Time           // of the root after the share's last change to it, or zero if someone else has changed it too
 	replaced       error               // once check has failed
 	changed        bool                // since the last ping
 }
@@ -44,13 +45,35 @@ func (t *tree) sameName(a, b string) bool { return a == b || t.ignoresCase && st
 
 // listSpellings reads the root. The share tracks its own changes, so this is needed only once per pass.
 func (t *tree) listSpellings() error {
-	t.otherSpellings = map[string][]string{}
+	t.otherSpellings, t.rootTime = map[string][]string{}, t.currentRootTime()
 	return t.each(".", func(e fs.DirEntry) error {
 		if e.IsDir() || symid.Fold(e.Name()) == twoTierName {
 			t.addSpelling(e.Name())
 		}
 		return nil
 	})
+}
+
+func (t *tree) currentRootTime() time.Time {
+	st, err := t.root.Stat(".")
+	if err != nil {
+		return time.Time{} // check reports it
+	}
+	return st.ModTime()
+}
+
+// changedByOthers reports whether someone else has added or removed entries of the root since listSpellings. Changes further down are
+// found only by the daily pass.
+func (t *tree) changedByOthers() bool { return !t.currentRootTime().Equal(t.rootTime) }
+
+// changeRoot calls a function that may add or remove an entry of the root.
+func (t *tree) changeRoot(change func()) {
+	wasChanged := t.changedByOthers()
+	change()
+	t.rootTime = time.Time{}
+	if !wasChanged {
+		t.rootTime = t.currentRootTime()
+	}
 }
 
 func (t *tree) addSpelling(name string) {
@@ -249,13 +272,15 @@ func (t *tree) install(tmp string, at place) error {
 		return err
 	}
 	isNew := !t.exists(at.name)
-	if err := t.mkdir(at.name); err != nil {
+	var err error
+	t.changeRoot(func() { err = t.mkdir(at.name) })
+	if err != nil {
 		return err
 	}
 	if isNew || !t.ignoresCase {
 		t.addSpelling(at.name)
 	}
-	err := t.mkdir(at.dir())
+	err = t.mkdir(at.dir())
 	if err == nil {
 		err = t.checkFile(at)
 	}
@@ -319,7 +344,9 @@ func (t *tree) prune(r request) {
 
 // pruneName removes the directory of a name, if it is empty.
 func (t *tree) pruneName(name string) {
-	if !t.removeEmpty(name) {
+	gone := false
+	t.changeRoot(func() { gone = t.removeEmpty(name) })
+	if !gone {
 		return
 	}
 	lower := symid.Lower(name)

@@ -10,7 +10,9 @@ import (
 
 func TestSharedKeys(t *testing.T) {
 	w := newSharingCluster(t)
-	pdb := func(name string, id byte) symid.Key { return symid.PDBKey(name, symid.DebugID{GUID: symid.GUID{id}, Age: 1}) }
+	pdb := func(name string, id byte) symid.Key {
+		return symid.PDBKey(name, symid.DebugID{GUID: symid.GUID{id}, Age: 1})
+	}
 	image := symid.PEKey("a-name-as-long-as-the-key.dll", symid.CodeID{Timestamp: 1, ImageSize: 2})
 	shared := []symid.Key{pdb("a.pdb", 1), pdb("b.pdb", 2), pdb("longer.pdb", 1), pdb("the longest.pdb", 3), image}
 	w.pushAs(appTeam, 100, keyed{100, 30, pdb("own.pdb", 9)})

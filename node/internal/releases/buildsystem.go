@@ -9,7 +9,7 @@ import (
 // dropBuildSystemFiles removes build scripts, test fixtures and similar files from a pushed package, because they are not part of the
 // release. It keeps those that belong to a binary of the product, such as the dSYM in Cargo's deps directory.
 func (c *content) dropBuildSystemFiles() {
-	if c.ID == "" { // the files that will be shipped
+	if c.isShipped() {
 		return
 	}
 	keyOf := buildKeyFunc(c)

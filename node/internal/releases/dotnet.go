@@ -9,7 +9,7 @@ import (
 // dropBundledDependencies removes the dependencies inside pushed single-file .NET applications, unless the package has their line
 // information. The user has not chosen to push them. Among shipped files, they count like any other binary.
 func (c *content) dropBundledDependencies() {
-	if c.ID == "" {
+	if c.isShipped() {
 		return
 	}
 	paths := make([]string, len(c.parts))
@@ -30,9 +30,8 @@ func (c *content) dropBundledDependencies() {
 // isReplacedByPublished reports whether p is the compiler's output for an assembly whose published form is in this version and is served.
 // That is a problem only if p itself is shipped.
 func (c *checker) isReplacedByPublished(p, served *part) bool {
-	isShipped := p.from.ID == ""
 	arePair := p.published || served.published && !p.ambiguous
-	if isShipped || !arePair {
+	if p.from.isShipped() || !arePair {
 		return false
 	}
 	return slices.ContainsFunc(c.good, func(pushed *content) bool {

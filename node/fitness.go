@@ -44,7 +44,7 @@ func (n *Node) runPings(ctx context.Context) error {
 		_, id := c.raft.LeaderWithID()
 		return livepeers.Roles{Leader: catalog.NodeID(id), Voters: n.leader.Voters()}
 	}
-	n.members.Health().Run(ctx, livepeers.Config{Ping: n.peers.Ping, Roles: roles, Logger: n.log.With("node", n.name)})
+	n.members.Health().Run(ctx, livepeers.Config{Ping: n.peers.Ping, Gossips: n.gossip.Responds, Roles: roles, Logger: n.log.With("node", n.name)})
 	return nil
 }
 

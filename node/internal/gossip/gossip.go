@@ -229,6 +229,17 @@ func (g *Gossip) Peers() []Peer { return g.table.peers() }
 // Peer returns one element of Peers, without copying the others.
 func (g *Gossip) Peer(id catalog.NodeID) (Peer, bool) { return g.table.peer(id) }
 
+// Responds sends a node one UDP ping, and waits for up to half the probe interval. Unlike Peers, it notices a death at once.
+func (g *Gossip) Responds(id catalog.NodeID) bool {
+	p, known := g.Peer(id)
+	addr, err := netip.ParseAddrPort(p.GossipAddr)
+	if !known || err != nil {
+		return false
+	}
+	_, err = g.current.Load().Ping(string(id), net.UDPAddrFromAddrPort(addr))
+	return err == nil
+}
+
 // Changed receives a value after Peers has changed; changes coalesce. There is
 // one channel: give it to one reader.
 func (g *Gossip) Changed() <-chan struct{} { return g.table.changed }

@@ -36,9 +36,10 @@ type Roles struct {
 
 // A Config has the parts of the node that Run needs.
 type Config struct {
-	Ping   func(ctx context.Context, addr string, p peerapi.Ping) (peerapi.Ping, error)
-	Roles  func() Roles
-	Logger *slog.Logger
+	Ping    func(ctx context.Context, addr string, p peerapi.Ping) (peerapi.Ping, error)
+	Gossips func(catalog.NodeID) bool // reports whether a member responds on its gossip port now
+	Roles   func() Roles
+	Logger  *slog.Logger
 }
 
 // Run pings the other members until ctx ends. The node must belong to a cluster.
@@ -138,7 +139,8 @@ func (v *View) ping(ctx context.Context, cfg Config, m catalog.Member) {
 	case err == nil && response.Node != m.ID:
 		err = fmt.Errorf("node %s responded instead", response.Node)
 	}
-	v.recordPing(m.ID, begun, response, err)
+	isRunning := err != nil && cfg.Gossips(m.ID)
+	v.recordPing(m.ID, begun, response, err, isRunning)
 
 	switch after := v.link(m.ID); {
 	case after.isSuspect() && !before.isSuspect():
@@ -148,7 +150,7 @@ func (v *View) ping(ctx context.Context, cfg Config, m catalog.Member) {
 	}
 }
 
-func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.Ping, err error) {
+func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.Ping, err error, isRunning bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	l := v.links[id]
@@ -157,7 +159,7 @@ func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.P
 	}
 	l.pinging, l.pinged, l.doubted = false, time.Now(), false
 	if err == nil {
-		l.failures = 0
+		l.failures, l.outlivedFailure = 0, false
 		v.recordReport(l, response)
 		return
 	}
@@ -165,5 +167,6 @@ func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.P
 		l.failing = begun
 	}
 	l.failures++
+	l.outlivedFailure = l.outlivedFailure || isRunning
 	l.unreachable, l.syncTime = nil, 0
 }

@@ -53,6 +53,8 @@ type link struct {
 	failures int       // pings in a row
 	failing  time.Time // when the first of them began
 
+	outlivedFailure bool // it has responded to gossip since then; gossip needs seconds to report a killed member
+
 	heard time.Time // when the member's last ping arrived, or this node began to expect one
 
 	// The member's own observations, from its last message. They are forgotten when a ping fails.
@@ -105,7 +107,10 @@ func (v *View) ReachesMajority(voters []catalog.NodeID) bool {
 
 // Isolated reports whether this node can't reach a majority of the voters, and dead voters aren't the only reason.
 func (v *View) Isolated(voters []catalog.NodeID) bool {
-	hangs := func(id catalog.NodeID) bool { return v.members.Alive(id) && v.link(id).isSuspect() }
+	hangs := func(id catalog.NodeID) bool {
+		l := v.link(id)
+		return v.members.Alive(id) && l.isSuspect() && l.outlivedFailure
+	}
 	return !v.ReachesMajority(voters) && slices.ContainsFunc(voters, hangs)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ func (members) Alive(catalog.NodeID) bool                 { return true }
 func (members) Gossip(catalog.NodeID) (gossip.Peer, bool) { return gossip.Peer{}, true }
 func (members) AddrOf(m catalog.Member) string            { return string(m.ID) }
 
-// start runs the views. The member "old" has a version without pings.
+// start runs the views. The member "old" has a version without pings. Those named "killed..." no longer respond to gossip.
 func start(t *testing.T, route path, voters ...catalog.NodeID) cluster {
 	c := cluster{voters, map[catalog.NodeID]*livepeers.View{}}
 	for _, id := range voters {
@@ -67,9 +68,10 @@ func start(t *testing.T, route path, voters ...catalog.NodeID) cluster {
 			return p, ctx.Err()
 		}
 		roles := func() livepeers.Roles { return livepeers.Roles{Leader: "a", Voters: voters} }
+		gossips := func(id catalog.NodeID) bool { return !strings.HasPrefix(string(id), "killed") }
 		if id != "old" {
 			running.Go(func() {
-				view.Run(t.Context(), livepeers.Config{Ping: ping, Roles: roles, Logger: slog.New(slog.DiscardHandler)})
+				view.Run(t.Context(), livepeers.Config{Ping: ping, Gossips: gossips, Roles: roles, Logger: slog.New(slog.DiscardHandler)})
 			})
 		}
 	}
@@ -109,6 +111,21 @@ func TestUnreachableLeader(t *testing.T) {
 				}
 				if !leader.Works("old") {
 					t.Error("a member with an older version does not work")
+				}
+			})
+		})
+	}
+}
+
+// TestKilledVotersIsolateNobody covers the seconds in which gossip still shows killed members as running. The last node must stay ready.
+func TestKilledVotersIsolateNobody(t *testing.T) {
+	for other, want := range map[catalog.NodeID]bool{"killed": false, "hung": true} {
+		t.Run(string(other), func(t *testing.T) {
+			memnet.Simulate(t, func(t *testing.T) {
+				c := start(t, func(_, _ catalog.NodeID) (bool, bool) { return false, false }, "a", other+"1", other+"2")
+				time.Sleep(20 * time.Second)
+				if got := c.views["a"].Isolated(c.voters); got != want {
+					t.Errorf("Isolated = %t, want %t", got, want)
 				}
 			})
 		})

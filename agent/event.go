@@ -56,6 +56,7 @@ const (
 	EventSources     EventKind = "sources"      // Files of source to push, Bytes; Ignored are named and not taken, Message says why; Note is about Unchecked ones
 	EventFound       EventKind = "found"        // a check on this machine found Failures, for which logs print Note if it is set; if they end the push, Message says why instead
 	EventOpened      EventKind = "opened"       // Package at Server in ClusterID
+	EventNewProduct  EventKind = "new-product"  // Package creates a product whose name resembles an existing one, which Message names
 	EventLacking     EventKind = "lacking"      // the cluster lacks Blobs, Bytes, for some of Files
 	EventPacking     EventKind = "packing"      // progress of Path before it is sent: FileDone of FileSize; Done of Total are sent
 	EventSentRaw     EventKind = "sent-raw"     // Path goes to Server unpacked, Message says why

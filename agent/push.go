@@ -88,7 +88,7 @@ func (c Config) Validate() error {
 		{"comment", c.Comment, catalog.MaxComment, false},
 	} {
 		if t.need && strings.TrimSpace(t.text) == "" {
-			errs = append(errs, fmt.Errorf("%s is empty", t.what))
+			errs = append(errs, fmt.Errorf("%s is empty: set --%[1]s", t.what))
 		}
 		errs = append(errs, catalog.CheckText(t.what, t.text, t.limit))
 	}
@@ -309,6 +309,10 @@ func (p *push) open(ctx context.Context) error {
 		p.id, p.roundTrip = resp.Package, time.Since(began)
 		p.parts = resp.Parts && !slices.ContainsFunc(p.servers.list, cannotSendParts)
 		p.report.Report(Event{Event: EventOpened, Package: p.id, Server: s.Base(), ClusterID: resp.ClusterID})
+		if resp.SimilarProduct != "" {
+			text := fmt.Sprintf("this push creates the product %q, although %q exists; if you meant that one, correct --product", p.cfg.Product, resp.SimilarProduct)
+			p.report.Report(Event{Event: EventNewProduct, Package: p.id, Message: text})
+		}
 		return nil
 	})
 	if err != nil {
@@ -432,7 +436,7 @@ func (p *push) request(ctx context.Context, what string, limit time.Duration, f 
 // late turns the end of one attempt's time into an error worth a retry.
 func late(ctx, attempt context.Context, s Server, err error) error {
 	if err != nil && ctx.Err() == nil && attempt.Err() != nil {
-		return fmt.Errorf("%s: request timed out: %w", s.Base(), catalog.ErrUnavailable)
+		return api.Unreachable(fmt.Errorf("%s: request timed out", s.Base()))
 	}
 	return err
 }

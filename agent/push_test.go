@@ -251,7 +251,7 @@ func TestPushErrors(t *testing.T) {
 		{"full", fail(fmt.Errorf("12 GiB left, 20 GiB reserved: %w", catalog.ErrFull)), nil, catalog.ErrUnavailable, "12 GiB left"},
 		{"invalid", fail(fmt.Errorf("product is banned: %w", catalog.ErrInvalid)), nil, catalog.ErrInvalid, "product is banned"},
 		{"no product", nil, func(c *agent.Config) { c.Product = " " }, agent.ErrUsage, "product is empty"},
-		{"everything at once", nil, func(c *agent.Config) { c.Version, c.Timeout, c.Uploads = "", 0, 1000 }, agent.ErrUsage, "version is empty; timeout 0s"},
+		{"everything at once", nil, func(c *agent.Config) { c.Version, c.Timeout, c.Uploads = "", 0, 1000 }, agent.ErrUsage, "version is empty: set --version; timeout 0s"},
 		{"a long label", nil, func(c *agent.Config) { c.Labels = map[string]string{"k": strings.Repeat("x", 2000)} }, agent.ErrUsage, "label k"},
 		{"no files", nil, func(c *agent.Config) { c.Paths = nil }, agent.ErrUsage, "no PATH"},
 	} {

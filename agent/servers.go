@@ -105,7 +105,7 @@ func (p *servers) doResumable(ctx context.Context, what string, offset func() in
 			}
 			left := refusedGrace - now.Sub(refusedSince)
 			if left <= 0 {
-				return fmt.Errorf("%s: cannot connect to any server: %w: check --server and make sure that the nodes are running", what, r.err)
+				return fmt.Errorf("%s: cannot connect to any server: %w", what, r.err)
 			}
 			pause = min(pause, left)
 		} else {
@@ -167,7 +167,7 @@ func (p *servers) round(ctx context.Context, f func(context.Context, Server) err
 		if !wrong || !isRefusedConnection(r.err) { // of the two, the one that is away may come back
 			r.err = err
 		}
-		r.refused = r.refused && (wrong || isRefusedConnection(err))
+		r.refused = r.refused && (wrong || isRefusedConnection(err) || errors.Is(err, api.ErrWrongPort))
 		r.stubborn = r.stubborn && isStubborn(err) && !transient
 	}
 	deniedByAll := len(denied) == len(p.list) && !allTransient
@@ -189,7 +189,7 @@ func (p *servers) try(ctx context.Context, no int, f func(context.Context, Serve
 	err := f(wctx, p.list[no])
 	stop()
 	if gone := context.Cause(wctx); err != nil && errors.Is(gone, errGone) {
-		return fmt.Errorf("%s: %w", p.list[no].Base(), gone)
+		return api.Unreachable(fmt.Errorf("%s: %w", p.list[no].Base(), gone))
 	}
 	return err
 }
@@ -206,7 +206,7 @@ func (p *servers) verify(ctx context.Context, no int) error {
 	st, err := p.list[no].Cluster(pctx)
 	switch {
 	case err != nil && ctx.Err() == nil && pctx.Err() != nil:
-		return fmt.Errorf("%s: no response within %s: %w", p.list[no].Base(), probeTimeout, catalog.ErrUnavailable)
+		return api.Unreachable(fmt.Errorf("%s: no response within %s", p.list[no].Base(), probeTimeout))
 	case err != nil:
 		return err
 	}

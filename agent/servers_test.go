@@ -47,6 +47,7 @@ func TestGivesUp(t *testing.T) {
 		{"unknown host", []error{errNoHost}, [2]time.Duration{time.Second, 5 * time.Second}, catalog.ErrUnavailable},
 		{"one refused, one wrong", []error{errRefused, api.ErrWrongServer}, [2]time.Duration{time.Second, 5 * time.Second}, catalog.ErrUnavailable},
 		{"one wrong, one refused", []error{api.ErrWrongServer, errRefused}, [2]time.Duration{time.Second, 5 * time.Second}, catalog.ErrUnavailable},
+		{"wrong port", []error{api.Unreachable(api.ErrWrongPort)}, [2]time.Duration{time.Second, 5 * time.Second}, catalog.ErrUnavailable},
 		{"all wrong", []error{api.ErrWrongServer, api.ErrWrongServer}, [2]time.Duration{1, time.Second}, api.ErrWrongServer},
 		{"one refused, one busy", []error{errRefused, errBusy}, [2]time.Duration{10 * time.Minute, 10*time.Minute + 5*time.Second}, catalog.ErrUnavailable},
 		{"disk full", []error{&api.Error{Code: api.CodeFull}}, [2]time.Duration{10 * time.Minute, 10*time.Minute + 5*time.Second}, catalog.ErrUnavailable},

@@ -105,6 +105,8 @@ func (n *narrator) text(e Event) string {
 		return "nothing was sent: " + e.Message
 	case EventOpened:
 		return fmt.Sprintf("opened package %s at %s", e.Package, e.Server)
+	case EventNewProduct:
+		return "note: " + e.Message
 	case EventLacking:
 		if e.Blobs == 0 {
 			return "nothing to upload: the cluster already has all files"

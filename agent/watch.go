@@ -2,18 +2,16 @@ package agent
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"sync"
 	"time"
-
-	"symkeep/internal/catalog"
 )
 
 // deadProbes is how many questions in a row a server may leave without an answer.
 const deadProbes = 2
 
 // errGone says that a server stopped giving signs of life while it had a request.
-var errGone = fmt.Errorf("the server stopped responding; its process or host may be frozen: %w", catalog.ErrUnavailable)
+var errGone = errors.New("the server stopped responding; its process or host may be frozen")
 
 // A prober checks that one server is alive, on behalf of all requests that are waiting for it.
 type prober struct {

@@ -20,7 +20,6 @@ import (
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/sys/lazyre"
 )
 
 func loginCommand(env Env) *cobra.Command {
@@ -108,16 +107,13 @@ func (l *loggingIn) run(ctx context.Context) (err error) {
 	return Printer{l.env, l.json}.Print(result, result.writeText)
 }
 
-// pagePath matches the end of an address that was copied from a browser or from the log of a node.
-var pagePath = lazyre.New(`^([^/]*//.*?)/ui([/?].*)?$`)
-
 // loginURL returns the server that the user means. Without a scheme, another machine gets https, because tokens need it.
 func loginURL(typed string) string {
 	s := serverURL(typed)
 	if u, err := url.Parse(s); err == nil && s != "" && !strings.Contains(typed, "://") && !catalog.IsLoopback(u.Hostname()) {
 		s = "https" + strings.TrimPrefix(s, "http")
 	}
-	return pagePath().ReplaceAllString(s, "$1")
+	return s
 }
 
 // renews reports whether the previous login was stored for all servers of the next one.

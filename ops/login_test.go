@@ -41,6 +41,10 @@ func TestLoginURL(t *testing.T) {
 		" https://symbols:8480/ui/ ":          "https://symbols:8480",
 		"https://example.org/keep/ui/login?x": "https://example.org/keep",
 		"https://":                            "https://",
+		"https://symbols/ui/packages/A?b=c#d": "https://symbols",
+		"https://symbols/ui/#charts":          "https://symbols",
+		"https://example.org/ui/symbols":      "https://example.org/ui/symbols",
+		"https://example.org/ui/symbols/ui/":  "https://example.org/ui/symbols",
 		"https://ui":                          "https://ui",
 		"https://ui/uid":                      "https://ui/uid",
 	} {

@@ -54,7 +54,12 @@ func packageList(env Env) *cobra.Command {
 				}
 			}
 			q.Platforms = r.json || render.Columns(env.Stdout) > 0 // scripts count the columns
-			return listPackages(cmd.Context(), orSeries(s.each(&r), Printer{env, r.json}), Printer{env, r.json}, q, limit)
+			out := Printer{env, r.json}
+			found, err := listPackages(cmd.Context(), orSeries(s.each(&r), out), out, q, limit)
+			if err != nil || found || q.Product == "" {
+				return err
+			}
+			return r.noteUnknownProduct(cmd.Context(), env.Stderr, q.Product)
 		},
 	}
 	r.flags(c.Flags())
@@ -85,6 +90,15 @@ func orSeries(each eachPackage, p Printer) eachPackage {
 	}
 }
 
+// noteUnknownProduct tells the user if a product does not exist, and which one they may have meant.
+func (r *remote) noteUnknownProduct(ctx context.Context, w io.Writer, product string) error {
+	page, _ := Send(ctx, &r.Servers, (*api.Client).Packages, api.PackagesQuery{Product: product, Limit: 1}) // an error only costs the note
+	if page.ClosestProduct == "" {
+		return nil
+	}
+	return render.Wrap(w, "note: ", fmt.Sprintf("there is no product %q; the closest match is %q", product, page.ClosestProduct))
+}
+
 // platforms returns the platforms of a package for a narrow column.
 func platforms(p catalog.Package) string {
 	if len(p.Platforms) > 2 {
@@ -94,11 +108,12 @@ func platforms(p catalog.Package) string {
 }
 
 // listPackages prints JSON as it comes, so that a long list needs no memory.
-func listPackages(ctx context.Context, each eachPackage, p Printer, q api.PackagesQuery, limit int) error {
+func listPackages(ctx context.Context, each eachPackage, p Printer, q api.PackagesQuery, limit int) (found bool, err error) {
 	w, now := p.Env.Stdout, time.Now()
 	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "PLATFORM", "BRANCH", "FILES", "SIZE", "ERRORS", "WARNINGS", "PUSHED", "PUSHED BY", "BUILT", "PINNED", "DELETED"}}
 	var broken error
-	err := each(ctx, q, limit, func(pkg catalog.Package) {
+	err = each(ctx, q, limit, func(pkg catalog.Package) {
+		found = true
 		if p.JSON {
 			broken = cmp.Or(broken, render.WriteJSON(w, pkg))
 			return
@@ -120,9 +135,9 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 			render.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned, deleted})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
-		return err
+		return found, err
 	}
-	return render.Table(w, withoutEmptyColumns(rows, "PLATFORM", "BRANCH", "PUSHED BY", "BUILT", "PINNED", "DELETED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
+	return found, render.Table(w, withoutEmptyColumns(rows, "PLATFORM", "BRANCH", "PUSHED BY", "BUILT", "PINNED", "DELETED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
 }
 
 // withoutEmptyColumns removes those of the named columns that have only their title.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -36,7 +35,7 @@ func whileLive(ctx context.Context, c *api.Client, f func(context.Context, *api.
 	defer probing.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silent := fmt.Errorf("%s: no response for %s: %w", c.Base(), AnswerTimeout, catalog.ErrUnavailable)
+	silent := api.Unreachable(fmt.Errorf("%s: no response for %s", c.Base(), AnswerTimeout))
 	deadline := time.AfterFunc(AnswerTimeout, func() { cancel(silent) })
 	defer deadline.Stop()
 	probing.Go(func() {

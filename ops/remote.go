@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
+	"symkeep/internal/sys/lazyre"
 )
 
 // AnswerTimeout bounds one request; a leader may have to be elected first.
@@ -42,7 +42,13 @@ func (r *remote) localFlags(f *pflag.FlagSet) {
 // the released interface.
 func Dial(servers []string) ([]*api.Client, error) { return (&Servers{urls: servers}).Clients() }
 
-// serverURL returns the URL that a value of --server means. A host and port alone means http.
+// pagePath matches the end of an address that was copied from a browser or from the log of a node. It lists the pages, because a proxy's
+// path prefix may contain /ui too.
+var pagePath = lazyre.New(`^([^/]*//.*?)/ui(/?|/(` + pages + `)(/[^?#]*)?)([?#].*)?$`)
+
+const pages = "audit|cluster|connect|crashes|find|login|manual|missing|modules|notifications|packages|releases|retention|tokens|upload|usage"
+
+// serverURL returns the URL that a value of --server means. A host and port alone means http, and the address of a page means its server.
 func serverURL(typed string) string {
 	s := strings.TrimSpace(typed)
 	if s != "" && !strings.Contains(s, "://") {
@@ -51,7 +57,7 @@ func serverURL(typed string) string {
 	if strings.HasSuffix(s, "://") { // without its slashes, the scheme would look like a host
 		return s
 	}
-	return strings.TrimRight(s, "/")
+	return strings.TrimRight(pagePath().ReplaceAllString(s, "$1"), "/")
 }
 
 // distinct returns the URLs that the values of --server mean, each once.
@@ -91,7 +97,7 @@ func (s *Servers) Try(ctx context.Context, limit time.Duration, f func(context.C
 	if err != nil {
 		return err
 	}
-	var failed error
+	var failed []error
 	for _, c := range clients {
 		defer c.Close()
 		enough, err := once(ctx, limit, c, f)
@@ -101,14 +107,12 @@ func (s *Servers) Try(ctx context.Context, limit time.Duration, f func(context.C
 		case err == nil:
 		case ctx.Err() != nil || !passedOver(err):
 			return err
-		case failed == nil:
-			failed = err
-		case errors.Is(failed, api.ErrRefused) && errors.Is(err, api.ErrRefused): // for the same reason
+		case errors.Is(api.JoinErrors(failed), api.ErrRefused) && errors.Is(err, api.ErrRefused): // for the same reason
 		default:
-			failed = fmt.Errorf("%w; %w", failed, err)
+			failed = append(failed, err)
 		}
 	}
-	return failed
+	return api.JoinErrors(failed)
 }
 
 func once(ctx context.Context, limit time.Duration, c *api.Client, f func(context.Context, *api.Client) (bool, error)) (bool, error) {
@@ -119,7 +123,7 @@ func once(ctx context.Context, limit time.Duration, c *api.Client, f func(contex
 	defer cancel()
 	enough, err := f(rctx, c)
 	if err != nil && ctx.Err() == nil && rctx.Err() != nil {
-		err = fmt.Errorf("%s: no response for %s: %w", c.Base(), limit, catalog.ErrUnavailable)
+		err = api.Unreachable(fmt.Errorf("%s: no response for %s", c.Base(), limit))
 	}
 	return enough, err
 }

@@ -41,7 +41,7 @@ func (t *Timeout) Wait(ctx context.Context, f func(context.Context) (done bool, 
 		wctx, cancel = context.WithTimeout(ctx, t.limit)
 	}
 	defer cancel()
-	last := "no server has responded"
+	last := api.Unreachable(errors.New("no server has responded")).Error()
 	for {
 		done, why, err := f(wctx)
 		switch {

@@ -117,6 +117,7 @@ func TestLoginAndLogout(t *testing.T) {
 	}
 	p.run(0, "there are no tokens", "token", "list")
 	p.run(0, "there are no tokens", "token", "list", "--server", s.URL+"/")
+	p.run(0, "there are no tokens", "token", "list", "--server", s.URL+"/ui/packages?product=app")
 	p.run(ops.ExitUsage, "no server given", "token", "list", "--server", "")
 	p.run(0, "logged out", "logout")
 	p.run(0, "not logged in", "logout")

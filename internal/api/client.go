@@ -77,7 +77,7 @@ func (c *Client) Live(ctx context.Context) error {
 	}
 	resp, err := c.fresh.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.base, &unreachable{err})
+		return fmt.Errorf("%s: %w", c.base, &unreachable{cause: err})
 	}
 	return resp.Body.Close()
 }

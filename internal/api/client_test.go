@@ -96,9 +96,9 @@ func TestWrongServer(t *testing.T) {
 		text string
 	}{
 		{web.URL, api.ErrWrongServer, web.URL + "/api/v1/cluster: returned 404 Not Found 404 page not found: this is not a symkeep server"},
-		{"https" + strings.TrimPrefix(web.URL, "http"), api.ErrWrongServer, strings.TrimPrefix(web.URL, "http://") + " is not a symkeep server; check the --server address"},
+		{"https" + strings.TrimPrefix(web.URL, "http"), api.ErrWrongServer, "this port does not use HTTPS; use http://"},
 		{secure.URL, api.ErrWrongServer, "its certificate is not trusted: x509: certificate signed by unknown authority; to trust it"},
-		{"http" + strings.TrimPrefix(secure.URL, "https"), api.ErrWrongServer, "returned 400 Bad Request Client sent an HTTP request to an HTTPS server.: this is not a symkeep server"},
+		{"http" + strings.TrimPrefix(secure.URL, "https"), api.ErrWrongServer, "this port requires HTTPS; use https://"},
 		{raw("\x15\x03\x01\x00\x02\x02\x46"), api.ErrWrongServer, "is not a symkeep server"},
 		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x70"), "http"), api.ErrWrongServer, "it has no certificate for HTTPS; use http"},
 		{raw("SSH-2.0-OpenSSH_9.9\r\n"), api.ErrWrongServer, "is not a symkeep server"},
@@ -107,6 +107,8 @@ func TestWrongServer(t *testing.T) {
 		{raw("HTTP/1.1 204 No Content\r\n\r\n"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n{"), catalog.ErrUnavailable, "response is truncated"},
 		{raw(""), catalog.ErrUnavailable, "no response"},
+		{raw("wrong cluster key\n"), catalog.ErrUnavailable, "this is not an HTTP port; use the node's HTTP port"},
+		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x78"), "http"), catalog.ErrUnavailable, "use the node's HTTP port"},
 		{raw("HT"), catalog.ErrUnavailable, ""},
 		{raw("HTTP/1.1 20"), catalog.ErrUnavailable, ""},
 		{raw("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"), api.ErrRefused, "add the username and password to --server"},
@@ -162,7 +164,7 @@ func TestSameFailure(t *testing.T) {
 	if took := time.Since(begun); fulltest.TooSlow(took, time.Second) {
 		t.Errorf("two resets were told after %s, want no wait to see what the server is", took)
 	}
-	if first == nil || second == nil || first.Error() != second.Error() || !strings.HasSuffix(first.Error(), ": read tcp "+s.Listener.Addr().String()+": read: connection reset by peer") {
+	if first == nil || second == nil || first.Error() != second.Error() || !strings.Contains(first.Error(), ": read tcp "+s.Listener.Addr().String()+": read: connection reset by peer;") {
 		t.Errorf("a reset is told as %v, then as %v, want both times the server's end alone", first, second)
 	}
 }

@@ -113,22 +113,21 @@ func (c *Client) Authority(ctx context.Context) (Authority, error) {
 	return a, resp.Body.Close()
 }
 
-// loginAdvice returns what to do after a refused request. It omits the parts that are already in the message
-// of the node.
-func (c *caller) loginAdvice(message string) (text string) {
-	token, named := c.token.Load(), strings.Contains(message, "SYMKEEP_TOKEN")
-	ofJob := token != nil && token.until != nil
+// explainRefusal returns the message for a request that a node has refused, with one remedy.
+func (c *caller) explainRefusal(e *Error) string {
+	const getToken = ": get one from `symkeep token create`, then run `symkeep login` or set SYMKEEP_TOKEN"
+	token := c.token.Load()
+	anonymous := token == nil && c.user == nil && !strings.Contains(c.base, "/t/")
+	hasRemedy := strings.Contains(e.Message, "SYMKEEP_TOKEN") || strings.Contains(e.Message, "--trust-proxy")
 	switch {
-	case ofJob && named:
-		return ""
-	case ofJob:
-		return ": the trust rule for this CI job does not allow this; see `symkeep cluster trust list`"
-	case !named:
-		text = ": set SYMKEEP_TOKEN or --token-file to a token with the required permission"
+	case anonymous && e.Status == http.StatusUnauthorized: // the node's advice is meant for other clients
+		return "this request needs a token" + getToken
+	case hasRemedy:
+		return e.Message
+	case anonymous:
+		return e.Message + "; the request had no token" + getToken
+	case token != nil && token.until != nil:
+		return e.Message + ": the trust rule for this CI job does not allow this; see `symkeep cluster trust list`"
 	}
-	text += "; `symkeep login` stores a token"
-	if !strings.Contains(message, "symkeep token create") {
-		text += "; an operator can create one with `symkeep token create`"
-	}
-	return text
+	return e.Message + ": set SYMKEEP_TOKEN or --token-file to a token with the required permission"
 }

@@ -41,6 +41,7 @@ func NewLocalClient(dataDir string) (*Client, error) {
 		return nil, err
 	}
 	c.UseDialer(dial)
+	c.reachedNode.Store(true) // the socket has accepted a connection
 	return c, nil
 }
 

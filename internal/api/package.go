@@ -30,6 +30,9 @@ type OpenResponse struct {
 	Policy    *catalog.Policy   `json:"policy,omitempty"`  // that the package has
 	Sources   bool              `json:"sources,omitempty"` // as asked
 	Parts     bool              `json:"parts,omitempty"`   // every node accepts blobs in parts
+
+	// SimilarProduct is set if this package creates its product, and names an existing one that differs only in case or punctuation.
+	SimilarProduct string `json:"similar_product,omitempty"`
 }
 
 // A FileEntry announces one file.
@@ -140,6 +143,9 @@ type PackagesPage struct {
 
 	// DeletedSince repeats this filter of the query, so that a client notices if an older server ignores it.
 	DeletedSince time.Time `json:"deleted_since,omitzero"`
+
+	// ClosestProduct is set if the product in the query does not exist, and names the most similar one that does.
+	ClosestProduct string `json:"closest_product,omitempty"`
 }
 
 // PackagesQuery narrows a listing; empty fields match everything. In Product, Version, By and the values of Labels, * stands

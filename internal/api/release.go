@@ -200,7 +200,8 @@ type UnfixedFailures struct {
 // A Failed package is an entry of UnfixedFailures.
 type Failed struct {
 	catalog.Package
-	NeedsAction bool `json:"needs_action"` // as in Attention
+	NeedsAction bool   `json:"needs_action"`          // as in Attention
+	FirstError  string `json:"first_error,omitempty"` // such as "PDB-TRUNC in pay.pdb"; empty for a stuck package
 }
 
 // CheckRelease checks a version.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,7 +16,6 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/sys/lazyre"
 )
 
 // maxAnswer bounds a JSON answer.
@@ -88,7 +86,7 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	defer resp.Body.Close()
 	if out == nil {
 		if _, err = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<20)); err != nil && ctx.Err() == nil {
-			err = fmt.Errorf("%s%s: the response is truncated: %w", c.base, path, &unreachable{err})
+			err = fmt.Errorf("%s%s: the response is truncated: %w", c.base, path, &unreachable{cause: err})
 		}
 		return resp.Header, err
 	}
@@ -131,32 +129,9 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	case resp.Header.Get(HeaderNode) == "":
 		e.Message += c.through(req)
 	case e.Code == CodeRefused && c.typed && !strings.HasSuffix(req.URL.Path, exchangePath): // that says what is wrong with the CI job
-		e.Message += c.loginAdvice(e.Message)
+		e.Message = c.explainRefusal(e)
 	}
 	return nil, e
-}
-
-// sendError explains why a request got no answer.
-func (c *caller) sendError(req *http.Request, err error) error {
-	if ctxErr := req.Context().Err(); ctxErr != nil {
-		return ctxErr
-	}
-	if errors.Is(err, ErrRefused) {
-		return fmt.Errorf("%s%s: %w", c.base, c.through(req), errors.Unwrap(err))
-	}
-	if c.typed {
-		switch text := refusedTLS(err); {
-		case text != "":
-			return fmt.Errorf("%s%s: %s: %w", c.base, c.through(req), text, ErrWrongServer)
-		case speaksOther(err):
-			return c.wrongServer()
-		case isHungUp(err) && c.reachedNode.Load():
-			return fmt.Errorf("%s%s: the connection closed without a response: %w", c.base, c.through(req), &unreachable{err})
-		case isHungUp(err):
-			return fmt.Errorf("%s%s: no response; if this persists, check the --server address: %w", c.base, c.through(req), &unreachable{err})
-		}
-	}
-	return fmt.Errorf("%s%s: %w", c.base, c.through(req), &unreachable{err})
 }
 
 // stay is the CheckRedirect of all clients: the API never redirects, and a POST that
@@ -191,6 +166,9 @@ func (c *caller) readError(resp *http.Response) *Error {
 			}
 		}
 	}
+	if e.Code == CodeWrongServer && c.typed && wantsHTTPS(resp, b) {
+		e.Message = c.base + ": this port requires HTTPS; use https://"
+	}
 	if to := resp.Header.Get("Location"); resp.StatusCode < 400 && to != "" {
 		e.Code, e.Message = CodeWrongServer, fmt.Sprintf("the server returned %s and redirects to %.200s; use that address for --server", resp.Status, to)
 	}
@@ -216,21 +194,3 @@ func codeOf(status int) string {
 	}
 	return CodeInternal
 }
-
-// unreachable marks a failure below HTTP: it is both its cause and
-// catalog.ErrUnavailable.
-type unreachable struct{ cause error }
-
-// from is the client's end of a connection, with another port each time: who waits for a
-// server is not to be told that again and again.
-var from = lazyre.New(`\S+->`)
-
-func (u *unreachable) Error() string {
-	cause := u.cause
-	if request := (*url.Error)(nil); errors.As(cause, &request) {
-		cause = request.Err // without the URL, which is said before
-	}
-	return from().ReplaceAllString(cause.Error(), "")
-}
-
-func (u *unreachable) Unwrap() []error { return []error{u.cause, catalog.ErrUnavailable} }

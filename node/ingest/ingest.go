@@ -95,6 +95,7 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 	if err := cmp.Or(err, validate.CheckPolicy(policy), cluster.CheckPolicy(ctx, g.cluster, g.fsm, policy)); err != nil {
 		return api.OpenResponse{}, err
 	}
+	similar := g.similarProduct(ctx, r.Product) // before the package creates its product
 	p, res, err := cluster.Value[catalog.Package](g.cluster.ProposeForAgent(ctx, raftfsm.OpenPackage{
 		ID: catalog.NewPackageID(fault.Now()), IdempotencyKey: r.IdempotencyKey,
 		Product: r.Product, Version: r.Version, Labels: r.Labels, Comment: r.Comment,
@@ -111,7 +112,7 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 		return api.OpenResponse{}, err
 	}
 	return api.OpenResponse{
-		Package: p.ID, State: p.State, ClusterID: g.fsm.ClusterID(), Index: res.Index, Policy: p.Policy, Sources: r.Sources,
+		Package: p.ID, State: p.State, ClusterID: g.fsm.ClusterID(), Index: res.Index, Policy: p.Policy, Sources: r.Sources, SimilarProduct: similar,
 		Parts: g.self != "" && g.fsm.FeatureLevel() >= raftfsm.FeatureReaders, // below it, a load balancer may choose an older node
 	}, nil
 }

@@ -197,7 +197,13 @@ func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.Pa
 			return api.PackagesPage{}, err
 		}
 	}
-	return api.PackagesPage{Packages: ps, Next: string(next), DeletedSince: q.DeletedSince}, nil
+	page := api.PackagesPage{Packages: ps, Next: string(next), DeletedSince: q.DeletedSince}
+	if len(ps) > 0 {
+		return page, nil
+	}
+	var err error
+	page.ClosestProduct, err = s.closestProduct(ctx, q.Product)
+	return page, err
 }
 
 // ShowModule lists the builds of a file, the newest first. Like ListPackages, it returns a shorter page if the search takes

@@ -71,22 +71,13 @@ func (r *Registry) unknownProducts(products []string) (warnings []string) {
 
 // nearest returns the name that the user most likely meant, ignoring case. text may be a pattern or a list, of which only the first item
 // is used. A name that matches the pattern wins, and otherwise the one with the smallest edit distance.
-func nearest(text string, names []string) (best string) {
+func nearest(text string, names []string) string {
 	first, _, _ := strings.Cut(strings.ReplaceAll(strings.ToLower(text), ";", ","), ",")
 	pattern := catalog.NewPattern(strings.TrimSpace(first))
-	bestDistance := 0
 	for _, name := range names {
-		lower := strings.ToLower(name)
-		if pattern.Match(lower) {
+		if pattern.Match(strings.ToLower(name)) {
 			return name
 		}
-		d := 2 * spelling.Distance(first, lower)
-		if strings.HasPrefix(lower, first) {
-			d = min(d, 3) // a prefix match ranks between one and two typos
-		}
-		if best == "" || d < bestDistance {
-			best, bestDistance = name, d
-		}
 	}
-	return best
+	return spelling.Closest(first, names)
 }

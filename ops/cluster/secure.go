@@ -58,6 +58,12 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 	}
 	var last api.KeysProgress
 	said := ""
+	say := func(text string) {
+		if text != said {
+			fmt.Fprintln(env.Stderr, render.CleanLine(text))
+			said = text
+		}
+	}
 	err := timeout.Wait(ctx, func(ctx context.Context) (bool, string, error) {
 		var err error
 		last, err = ops.Send(ctx, &r.Servers, (*api.Client).ChangeKeys, api.KeysRequest{Goal: goal})
@@ -65,6 +71,9 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 			err = fmt.Errorf("a node is too old to support cluster keys: upgrade it first: %w", err)
 		}
 		if err != nil {
+			if ops.IsTemporary(err) && ctx.Err() == nil {
+				say("retrying: " + render.ErrorText(catalog.Text(err)))
+			}
 			return false, "", err
 		}
 		text := "connections between nodes: " + last.Links
@@ -73,10 +82,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 		} else if goal == api.KeysRotate {
 			goal = api.KeysFinish // every member has the new key now; KeysRotate would start another change
 		}
-		if text != said {
-			fmt.Fprintln(env.Stderr, render.CleanLine(text))
-			said = text
-		}
+		say(text)
 		return last.Done, text, nil
 	})
 	if err != nil {

@@ -191,11 +191,11 @@ func (s *source) choose(ctx context.Context, from, count int) error {
 			s.current.Store(int32(i))
 			return nil
 		case errors.Is(err, context.DeadlineExceeded):
-			err = fmt.Errorf("%s: no response for %s: %w", c.Base(), ops.AnswerTimeout, catalog.ErrUnavailable)
+			err = api.Unreachable(fmt.Errorf("%s: no response for %s", c.Base(), ops.AnswerTimeout))
 		}
 		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return api.JoinErrors(errs)
 }
 
 // try sends one request. late reports that the server has probably given up waiting for an upstream.

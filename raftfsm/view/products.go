@@ -1,6 +1,8 @@
 package view
 
 import (
+	"slices"
+
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/raftfsm/schema"
@@ -18,4 +20,16 @@ func (views Views) ProductNames(from string, limit int) (names []string, err err
 		return nil
 	})
 	return names, err
+}
+
+// OtherProducts returns the products within the scope that the user may have meant by an unknown name. It reads at most limit names, and
+// returns none if the product exists. A product outside the scope counts as unknown.
+func (views Views) OtherProducts(name string, limit int) ([]string, error) {
+	isHidden := views.scope.Products.Excludes
+	next, err := views.ProductNames(name, 1)
+	if err != nil || slices.Contains(next, name) && !isHidden(name) {
+		return nil, err
+	}
+	names, err := views.ProductNames("", limit)
+	return slices.DeleteFunc(names, isHidden), err
 }

@@ -1,6 +1,11 @@
 // Package spelling compares words that people may have mistyped.
 package spelling
 
+import (
+	"strings"
+	"unicode"
+)
+
 // Distance returns the edit distance between a and b: the number of insertions, deletions, substitutions and swaps of adjacent bytes.
 func Distance(a, b string) int {
 	d := make([][]int, len(a)+1) // d[i][j] is the distance between a[:i] and b[:j]
@@ -22,4 +27,35 @@ func Distance(a, b string) int {
 		}
 	}
 	return d[len(a)][len(b)]
+}
+
+// Closest returns the name that differs least from word, ignoring case. It returns "" if there are no names.
+func Closest(word string, names []string) (best string) {
+	word = strings.ToLower(word)
+	bestDistance := 0
+	for _, name := range names {
+		lower := strings.ToLower(name)
+		d := 2 * Distance(word, lower)
+		if strings.HasPrefix(lower, word) {
+			d = min(d, 3) // a prefix match ranks between one and two typos
+		}
+		if best == "" || d < bestDistance {
+			best, bestDistance = name, d
+		}
+	}
+	return best
+}
+
+// SameLetters reports whether a and b are equal apart from case, spaces and punctuation.
+func SameLetters(a, b string) bool {
+	return strings.EqualFold(letters(a), letters(b))
+}
+
+func letters(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r) {
+			return r
+		}
+		return -1
+	}, s)
 }

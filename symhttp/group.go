@@ -183,7 +183,11 @@ func (s *Server) authorize(rq *Request, r *mountedRoute) error {
 	if r.filtered {
 		authorize = s.public.gate.AuthorizeFiltered
 	}
-	if err := authorize(rq.RequestCtx, r.Role, r.secret); err != nil {
+	need := r.Role
+	if r.nonDestructive {
+		need = catalog.RolePushOnly // it ranks as a pusher, and makes an error suggest this role
+	}
+	if err := authorize(rq.RequestCtx, need, r.secret); err != nil {
 		return err
 	}
 	if r.Role == catalog.RolePusher && !r.nonDestructive {

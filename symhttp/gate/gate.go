@@ -135,11 +135,19 @@ func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Rol
 		}
 		return err
 	case t.Debugger:
-		return forbidden("token %s (%s) is a debugger token: this request requires an API token with the %s role (API tokens start with %s)", t.ID(), t.Label, need, access.API)
+		return forbidden("token %s (%s) is a debugger token: this request requires an API token with %s (API tokens start with %s)", t.ID(), t.Label, describeNeed(need), access.API)
 	case !t.Role.Includes(need):
-		return forbidden("token %s (%s) has the %s role, but this request requires the %s role", t.ID(), t.Label, t.Role, need)
+		return forbidden("token %s (%s) has the %s role, but this request requires %s", t.ID(), t.Label, t.Role, describeNeed(need))
 	}
 	return nil
+}
+
+// describeNeed names the roles that a request accepts.
+func describeNeed(need catalog.Role) string {
+	if need == catalog.RolePushOnly {
+		return "the pusher role or, better for CI jobs, the push-only role"
+	}
+	return "the " + string(need) + " role"
 }
 
 const accessEvery = 50 * time.Millisecond

@@ -25,7 +25,7 @@ const releaseSteps = `
 0 check shop 2.2.0 | not compared | is complete
 
 0 push split 1 @/stripped
-3 check split 1 | No debug file was pushed
+3 check split 1 | No debug file was pushed | it was stripped
 0 check split 1 --ignore linux-x64/shop | (ignored)
 0 push split 1 @/split
 0 check split 1 | Linux x64 1 - 1 of 1

@@ -392,6 +392,13 @@ func (c *checker) reportMissingLines(g *program) {
 		x.text, x.next = "The dwz file is missing, so stack traces will have no line numbers.", "Push the dwz file."
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return !p.image && !p.lines }):
 		x.text, x.next = "The debug info contains no line information.", "Compile with -g (MSVC: /Zi) and push again."
+	case g.main.unlinked:
+		x.text = "No " + file + " was pushed, and the binary names none: it was stripped or compiled without debug information."
+		x.next = "Push the " + file + " or the unstripped binary. If there is neither, compile with -g and push again."
+		if g.main.kind == catalog.KindPE { // debuggers cannot match a PDB with this binary
+			x.next = "Link with /DEBUG and push the PDB too, or with MinGW, compile with -g and do not strip."
+		}
+		x.awaited = c.awaitsDebugFile(g)
 	default:
 		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", "Push the "+file+" for this build."
 		x.awaited = c.awaitsDebugFile(g)

@@ -45,6 +45,7 @@ type part struct {
 	types, unwind  bool
 	warned         bool // a finding says that debug information is missing
 	noCode         bool // a finding says that the binary has no code
+	unlinked       bool // a finding says that the binary has no debug information, and names no debug file
 	displaced      bool // another product owns its id
 	ambiguous      bool // a finding says that another program has, or may have, the same key
 	published      bool // it has the finding validate.CodePublished
@@ -134,6 +135,7 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
 	p.buildID = fullBuildID(f.Kind, ids)
 	p.unwind, p.coverage = has(catalog.QualityUnwind), f.Coverage
+	p.unlinked = hasCode(f, "ELF-NODEBUG", "ELF-NOLINES", "PE-NODEBUG-LINK", "WASM-NODBG") && !hasCode(f, "ELF-DLINK-MISSING")
 	p.published = hasCode(f, validate.CodePublished)
 	p.ambiguous = hasCode(f, "GEN-SAME-ID") || hasCode(f, "PE-TS0") && !hasCode(f, "GEN-DUP")
 	if f.Kind == catalog.KindPE {

@@ -167,7 +167,7 @@ func (s *Service) unfixedPushes(ctx context.Context) (api.UnfixedFailures, error
 			return out, err
 		}
 		p.Platforms = platformsOf(f.missing)
-		out.Packages = append(out.Packages, api.Failed{Package: p, NeedsAction: f.needsAction})
+		out.Packages = append(out.Packages, api.Failed{Package: p, NeedsAction: f.needsAction, FirstError: f.firstError()})
 	}
 	return out, nil
 }

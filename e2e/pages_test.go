@@ -77,6 +77,7 @@ func TestPages(t *testing.T) {
 		t.Run("setup", func(t *testing.T) { testSetup(t, tab, a, b) })
 	}
 	t.Run("layout", func(t *testing.T) { testPageLayout(t, tab, a, good) })
+	t.Run("attention", func(t *testing.T) { testAttentionComesFirst(t, tab, a) })
 	t.Run("keyboard", func(t *testing.T) { testKeyboard(t, tab, a) })
 	t.Run("undo", func(t *testing.T) { testUndo(t, tab, a, good) })
 	t.Run("rules", func(t *testing.T) { testRules(t, tab, a) })
@@ -185,7 +186,6 @@ func axeCore(t testing.TB) string {
 func testPageLayout(t *testing.T, tab tab, n *node, id string) {
 	tab.TB = t
 	for path, condition := range map[string]string{
-		"/ui/":                              `$("#charts").getBoundingClientRect().bottom < innerHeight`,
 		"/ui/packages":                      `$("tbody").offsetHeight < 45 * $("tbody").rows.length`,
 		"/ui/packages/" + id:                `$("h1").innerText.includes("Linux") && document.title.includes("Linux")`,
 		"/ui/packages/delete?product=hello": `$("tbody").innerText.includes("Linux")`,
@@ -194,6 +194,23 @@ func testPageLayout(t *testing.T, tab tab, n *node, id string) {
 		tab.do(path, chromedp.EmulateViewport(1360, 800), chromedp.Navigate(n.url()+path), chromedp.WaitVisible("main h1"))
 		if !evaluate[bool](tab, `var $ = (selector) => document.querySelector(selector); `+condition) {
 			t.Errorf("%s: want %s", path, condition)
+		}
+	}
+}
+
+// testAttentionComesFirst checks that a laptop and a phone show "Needs attention" without scrolling, above the charts.
+func testAttentionComesFirst(t *testing.T, tab tab, n *node) {
+	tab.TB = t
+	const height = 768
+	for _, width := range []int64{1366, 390} {
+		tab.do("overview", chromedp.EmulateViewport(width, height), chromedp.Navigate(n.url()+"/ui/"),
+			chromedp.WaitVisible(`//*[@id="attention"]//li[contains(., "failed with GEN-UNKNOWN in unknown.bin")]`))
+		edges := evaluate[[]float64](tab, `var box = (selector) => document.querySelector(selector).getBoundingClientRect();
+			[box("#overview h2.first").bottom, box("#attention").bottom, box("#charts").top]`)
+		heading, list, charts := edges[0], edges[1], edges[2]
+		if heading > height/2 || list > charts {
+			t.Errorf("at %d pixels, the heading ends at %.0f, its list at %.0f, and the charts begin at %.0f; want the heading in the upper half and the charts last",
+				width, heading, list, charts)
 		}
 	}
 }

@@ -29,7 +29,8 @@ func TestUploadPage(t *testing.T) {
 	t.Parallel()
 	n := newCluster(t, 1, nil).nodes[0]
 	page := browse(t)
-	for name, run := range map[string]func(uploader){"good": uploader.good, "failed": uploader.failed, "refused": uploader.refused, "repeated": uploader.repeated} {
+	for name, run := range map[string]func(uploader){"good": uploader.good, "failed": uploader.failed, "refused": uploader.refused, "repeated": uploader.repeated,
+		"mistyped": uploader.mistyped} {
 		t.Run(name, func(t *testing.T) { run(uploader{tab{t, page.ctx}, n}) })
 	}
 }
@@ -51,6 +52,18 @@ func (u uploader) choose(product string, files map[string]string) {
 	}
 	u.do("choose files", chromedp.Navigate(u.node.url()+"/ui/upload"), drop(dir), chromedp.WaitVisible(`//*[@id="chosen"][contains(., " B") or contains(., "is empty")]`),
 		chromedp.SendKeys("[name=product]", product), chromedp.SendKeys("[name=version]", "1.0"), chromedp.SendKeys("[name=branch]", "main"))
+}
+
+func (u uploader) mistyped() {
+	files := map[string]string{"typo.sym": breakpadText(99, "typo.so")}
+	u.choose("lz4", files)
+	u.do("upload", chromedp.Click("#upload button"), chromedp.WaitVisible("#verdict .good"))
+	u.choose("LZ4", files)
+	u.do("upload", chromedp.Click("#upload button"), chromedp.WaitVisible("#step a"))
+	if note := u.text("#step"); !strings.Contains(note, `although "lz4" exists`) {
+		u.Errorf("the upload page says %q, want the existing product", note)
+	}
+	u.do("open the package", chromedp.Click("#step a"), chromedp.WaitVisible("#verdict .good"))
 }
 
 // Some names need a pax header, and some files are of no use to a debugger.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -48,7 +49,7 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	tables := []*Table{plannedTable(r, "packages", "Packages to delete", plan.Listed, len(ids))}
 	tables[0].Empty = "No packages would be deleted."
 	if plan.Pinned > 0 {
-		tables = append(tables, plannedTable(r, "pinned", "Protected packages that will be kept", plan.Kept, plan.Pinned))
+		tables = append(tables, keptTable(r, plan))
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: tables, Content: deletePlan{
 		PackagesPlan: plan, Warnings: render.Losses(api.ChangeDelete, plan), IDs: strings.Join(ids, " "),
@@ -71,6 +72,17 @@ func plannedTable(r request, id, caption string, listed []catalog.Package, total
 	t.ID, t.Caption = id, caption
 	if total > len(listed) {
 		t.Caption += fmt.Sprintf(": the first %d of %s", len(listed), render.Number(total))
+	}
+	return t
+}
+
+// keptTable lists the protected packages of a plan, with the reason for each. Some are not pinned, but needed by a pinned package.
+func keptTable(r request, plan api.PackagesPlan) *Table {
+	t := plannedTable(r, "pinned", "Protected packages that will be kept", plan.Kept, plan.Pinned)
+	t.SingleLine = false
+	column := slices.Index(t.Columns, "State")
+	for i, p := range plan.Kept {
+		t.Rows[i][column].Badge, t.Rows[i][column].Note = "", p.Pin
 	}
 	return t
 }

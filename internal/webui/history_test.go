@@ -23,5 +23,5 @@ func TestHistoryCharts(t *testing.T) {
 	f := wellAPI()
 	f.answers["GET /api/v1/history"] = h
 	wantPage(t, f.visit("GET", Root), 200, "Downloads and misses", "n2 (older version)", "Disk usage", "n2 (older version)", "Latest packages")
-	wantPage(t, f.visit("GET", "/ui/usage"), 200, "Disk usage", `y1="75.0%" y2="75.0%" stroke-dasharray`, "of which symbols 10 GiB", "n2 (older version)")
+	wantPage(t, f.visit("GET", "/ui/usage"), 200, "Disk usage", `y1="75.0%" y2="75.0%" stroke-dasharray`, "Node n1:", "used, including 10 GiB of stored files", "n2 (older version)")
 }

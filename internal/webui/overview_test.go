@@ -20,7 +20,7 @@ func wellAPI() *fakeAPI {
 
 func TestAttention(t *testing.T) {
 	wantPage(t, wellAPI().visit("GET", Root), 200, "Nothing needs attention", "backup to a directory was saved 1h", "!Needs attention")
-	failed := api.Failed{NeedsAction: true}
+	failed := api.Failed{NeedsAction: true, FirstError: "PDB-TRUNC in " + evil}
 	failed.Package = catalog.Package{ID: pageID, Product: "shop", Version: evil, State: catalog.StateFailed, Platforms: []string{"windows-x64"}}
 	incomplete := api.ReleaseSummary{Product: "shop", Version: "2", Gaps: 3, Attention: api.Attention{NeedsAction: true}}
 	for _, tt := range []struct {
@@ -28,7 +28,7 @@ func TestAttention(t *testing.T) {
 		answer any
 		want   []string
 	}{
-		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]api.Failed{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "2 more"}},
+		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]api.Failed{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "failed with PDB-TRUNC in ", "2 more"}},
 		{"releases/failures", &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeUnavailable, Message: "no leader"}, []string{"cannot list the failed packages"}},
 		{"missing", api.MissingSymbols{Missing: []api.MissingSymbol{{Module: "pay.pdb", Own: true, Count: 3}, {Module: "ntdll.pdb"}}}, []string{"pay.pdb", "3 requests", "!ntdll"}},
 		{"releases/failures", api.UnfixedFailures{Releases: []api.ReleaseSummary{incomplete}}, []string{"shop 2", "3 gaps"}},

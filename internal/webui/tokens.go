@@ -28,10 +28,10 @@ type tokensView struct {
 	Last   bool       // no other operator has a valid token
 }
 
-// Roles returns the choices for a new token.
+// Roles returns the choices for a new token. The first one is preselected.
 func (tokensView) Roles() []tag {
 	return []tag{
-		{string(catalog.RolePusher), "push and manage packages"}, {string(catalog.RolePushOnly), "for CI jobs, cannot delete"},
+		{string(catalog.RolePushOnly), "for CI jobs, cannot delete"}, {string(catalog.RolePusher), "push and manage packages"},
 		{string(catalog.RoleReader), "view packages and nodes"},
 		{debuggerRole, "download symbols only"}, {string(catalog.RoleOperator), "full access"},
 	}

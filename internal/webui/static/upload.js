@@ -140,7 +140,7 @@ async function upload() {
   const open = {idempotency_key: key, product: fields.product.value.trim(), version: fields.version.value.trim(), comment: fields.comment.value.trim()};
   const branch = fields.branch.value.trim();
   if (branch) open.labels = {branch};
-  const {package: id, state} = await call("POST", "", open);
+  const {package: id, state, similar_product: similar} = await call("POST", "", open);
   if (state === "open") {
     // The files of one folder are named FOLDER/PATH, all others upload/PATH.
     const folder = chosen[0].path.split("/")[0];
@@ -165,7 +165,15 @@ async function upload() {
     if (status.state !== "committed") break;
     step.textContent = `Validated ${status.checked ?? 0} of ${status.files} files.`;
   }
+  if (similar) return noteNewProduct(open.product, similar, id);
   location.href = "/ui/packages/" + id;
+}
+
+// noteNewProduct stays on this page, because the page of the package does not say that its product may be mistyped.
+function noteNewProduct(product, similar, id) {
+  const link = Object.assign(document.createElement("a"), {href: "/ui/packages/" + id, textContent: "Open the package to see its verdict."});
+  sending.hidden = true;
+  step.replaceChildren(`This upload created the product "${product}", although "${similar}" exists. `, link);
 }
 
 function fail(message) {

@@ -33,6 +33,7 @@ func TestConfigValidate(t *testing.T) {
 		{"join without port", func(c *Config) { c.Join = []string{"host"} }, "host:port"},
 		{"replicas", func(c *Config) { c.Settings.Replicas = 0 }, "replicas 0"},
 		{"mail without sender", func(c *Config) { c.Settings.MailTo = []string{"a@b"} }, "mail-from"},
+		{"mail to a list with semicolons", func(c *Config) { c.Settings.MailFrom, c.Settings.MailTo = "a@b", []string{"a@b; c@d"} }, "with commas"},
 		{"mail to no address", func(c *Config) { c.Settings.MailFrom, c.Settings.MailTo = "a@b", []string{"a@b", "dev at corp"} }, `"dev at corp"`},
 		{"mail from no address", func(c *Config) { c.Settings.MailFrom = "symkeep" }, `"symkeep"`},
 		{"name with a blank", func(c *Config) { c.Name = "a b" }, "name"},

@@ -63,9 +63,14 @@ func (n *Node) SetMail(ctx context.Context, r api.MailRequest) (api.ClusterMail,
 func checkAddresses(list []string) error {
 	var bad []error
 	for _, a := range list {
-		if _, err := mail.ParseAddress(a); err != nil && a != "" {
-			bad = append(bad, fmt.Errorf("%q is not an email address: %v: %w", a, err, catalog.ErrInvalid))
+		if _, err := mail.ParseAddress(a); err == nil || a == "" {
+			continue
 		}
+		advice := "expected name@example.org or Name <name@example.org>"
+		if strings.Contains(a, ";") {
+			advice = "separate recipients with commas, not semicolons"
+		}
+		bad = append(bad, fmt.Errorf("%q is not an email address: %s: %w", a, advice, catalog.ErrInvalid))
 	}
 	return errors.Join(bad...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 )
@@ -144,6 +145,9 @@ func parseConfig(data []byte) (*yaml.Node, error) {
 	doc, next := &yaml.Node{}, &yaml.Node{}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	if err := d.Decode(doc); err != nil && err != io.EOF {
+		if line := tabbedLine(data); line > 0 && tabError().MatchString(err.Error()) {
+			return nil, fmt.Errorf("invalid YAML: line %d is indented with a tab: use spaces instead", line)
+		}
 		if text := err.Error(); strings.Contains(text, "escape") || strings.Contains(text, "decimal number") || bytes.Contains(data, []byte(`\"`)) {
 			return nil, fmt.Errorf("invalid YAML: %v: %s", err, backslashAdvice)
 		}
@@ -156,6 +160,19 @@ func parseConfig(data []byte) (*yaml.Node, error) {
 		return nil, fmt.Errorf("invalid YAML: %v", err)
 	}
 	return doc, nil
+}
+
+// tabError matches the errors that the YAML parser reports for a tab.
+var tabError = lazyre.New(`cannot start any token|tab character`)
+
+// tabbedLine returns the number of the first line that is indented with a tab, or 0 if there is none.
+func tabbedLine(data []byte) int {
+	for i, line := range bytes.Split(data, []byte("\n")) {
+		if bytes.HasPrefix(bytes.TrimLeft(line, " -\x00"), []byte("\t")) { // UTF-16 has zero bytes
+			return i + 1
+		}
+	}
+	return 0
 }
 
 func topLevel(doc *yaml.Node) (map[string]*yaml.Node, error) {

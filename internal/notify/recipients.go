@@ -9,7 +9,7 @@ import (
 )
 
 // errNoRelay is the error of a node without --smtp-url.
-var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url, or transfer leadership to a node that has a relay")
+var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url")
 
 // sendMail sends one mail to the targets of a delivery.
 //

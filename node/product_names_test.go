@@ -16,6 +16,7 @@ func TestMistypedProducts(t *testing.T) {
 		awaitHealthy(t, n)
 		for _, tt := range []struct{ product, version, similar string }{
 			{"lz4-tools", "1", ""}, {"lz5-tools", "1", ""}, {"LZ4_Tools", "1", "lz4-tools"}, {"LZ4_Tools", "2", ""}, {"lz4-tools", "2", ""}, {"shop", "1", ""},
+			{"Shop", "1", "shop"},
 		} {
 			got, err := n.OpenPackage(t.Context(), api.OpenRequest{IdempotencyKey: tt.product + tt.version, Product: tt.product, Version: tt.version})
 			if err != nil || got.SimilarProduct != tt.similar {
@@ -27,7 +28,7 @@ func TestMistypedProducts(t *testing.T) {
 			visible []string
 			closest string
 		}{
-			{"shpo", nil, "shop"}, {"shop", nil, ""}, {"shpo*", nil, ""},
+			{"shpo", nil, "shop"}, {"sho", nil, "shop"}, {"shop", nil, ""}, {"shpo*", nil, ""},
 			{"shpo", []string{"lz5-tools"}, "lz5-tools"}, {"shop", []string{"lz5-tools"}, "lz5-tools"}, // a hidden product looks like an unknown one
 		} {
 			ctx := access.WithScope(t.Context(), catalog.Scope{Products: tt.visible})

@@ -29,9 +29,9 @@ func Distance(a, b string) int {
 	return d[len(a)][len(b)]
 }
 
-// Closest returns the name that differs least from word, ignoring case. It returns "" if there are no names.
-func Closest(word string, names []string) (best string) {
-	word = strings.ToLower(word)
+// Closest returns the name that differs least from typed. Case only breaks a tie. It returns "" if there are no names.
+func Closest(typed string, names []string) (best string) {
+	word := strings.ToLower(typed)
 	bestDistance := 0
 	for _, name := range names {
 		lower := strings.ToLower(name)
@@ -39,7 +39,8 @@ func Closest(word string, names []string) (best string) {
 		if strings.HasPrefix(lower, word) {
 			d = min(d, 3) // a prefix match ranks between one and two typos
 		}
-		if best == "" || d < bestDistance {
+		winsTie := d == bestDistance && strings.EqualFold(name, best) && Distance(typed, name) < Distance(typed, best)
+		if best == "" || d < bestDistance || winsTie {
 			best, bestDistance = name, d
 		}
 	}

@@ -35,13 +35,14 @@ func testDescription(t *testing.T, n *testNode) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := described{n, doc, map[string]string{"id": string(id), "digest": f.digest().String(), "name": f.path, "no": "0", "kind": "heap", "system": runtime.GOOS + "-" + runtime.GOARCH}}
+	d := described{n, doc, map[string]string{"id": string(id), "digest": f.digest().String(), "name": f.path, "no": "0", "number": "1", "kind": "heap", "system": runtime.GOOS + "-" + runtime.GOARCH}}
 	query := map[string]string{
 		"/api/v1/find":          "q=" + url.QueryEscape(f.lookup()) + "&name=" + f.path,
 		"/api/v1/packages":      "product=app&version=1&state=good&limit=2",
 		"/api/v1/packages/{id}": "wait=1s",
 
 		"/api/v1/releases/accepted":     "product=app",
+		"/api/v1/releases/alerts":       "product=app",
 		"/api/v1/releases/dependencies": "product=app&version=1",
 	}
 	for path, item := range doc.Paths.Map() {

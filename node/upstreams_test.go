@@ -454,6 +454,7 @@ func testHomeNode(t *testing.T, nodes []*testNode) {
 	if status, _ := nodes[0].ask(f.lookup(), "Range", "bytes=0-9"); status != http.StatusPartialContent {
 		t.Errorf("GET of a range = %d", status)
 	}
+	time.Sleep(5 * time.Second) // until the node no longer keeps the range's block in memory
 	i, path := homeOf(t, nodes, f)
 	home, other, third := nodes[i], nodes[(i+1)%3], nodes[(i+2)%3]
 	packed, _ := os.ReadFile(path)

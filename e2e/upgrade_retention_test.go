@@ -150,7 +150,7 @@ func TestRollingUpgradeKeepsProtectedPackages(t *testing.T) {
 		if len(after) == 0 {
 			t.Errorf("at level %d, retention deletes nothing", c.feature())
 		}
-		sh.want(0, "symkeep package purge --product shop --version 1.0 --yes || true; symkeep package list --product shop --state purged", "!1.0")
+		sh.want(1, "symkeep package purge --product shop --version 1.0 --yes", "purge 0 packages", "skipped 5 protected packages")
 		if c.feature() == raftfsm.MaxFeature {
 			break
 		}

@@ -125,7 +125,7 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 		"/api/v1/files?search=.so", "/api/v1/releases", "/api/v1/releases/failures", "/metadata?key=glob&value=*", "/ui/", "/ui/packages", "/ui/crashes")
 	for _, product := range []string{"app", "tool", "hidden", "HIDDEN"} {
 		get("/api/v1/packages?product="+product, "/api/v1/releases?product="+product, "/ui/releases?product="+product, "/api/v1/releases/accepted?product="+product)
-		get("/api/v1/releases/dependencies?version=1&product=" + product)
+		get("/api/v1/releases/dependencies?version=1&product="+product, "/api/v1/releases/alerts?product="+product)
 		all = append(all, scopeRequest{"/api/v1/releases/waived", fmt.Sprintf(`{"product":%q,"version":"1","files":[{"path":"a.so"}]}`, product)})
 		all = append(all, scopeRequest{"/api/v1/releases/check", fmt.Sprintf(`{"product":%q,"version":"1"}`, product)})
 	}

@@ -186,6 +186,11 @@ func TestMSBuildKit(t *testing.T) {
 	b.write("A.cs", "public interface IClock { long Now(); } public enum Unit { Second } public class Marker {}")
 	b.wantOnce(build(0, "CI=", "-warnaserror"), "verdict: good")
 
+	// Only findings may fail a build, because only they have a code to suppress.
+	b.write(".git/unreadable", "")
+	b.wantOnce(build(0, "CI=", "-warnaserror"), "could not read the Git tag")
+	os.RemoveAll(filepath.Join(b.dir, ".git"))
+
 	// The targets of Visual C++ exist only on Windows. This project has the properties and the item that they define.
 	fixture := newFixture(t, "kits")
 	b.write("native/bin/app.exe", string(fixture.read(t, "good", "windows", "app.exe")))

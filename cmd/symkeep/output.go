@@ -42,6 +42,14 @@ func (o *output) add(f *pflag.FlagSet) {
 	f.Var(&o.readers.Format, "diagnostics", "print findings as compiler diagnostics in `FORMAT` (msbuild or gcc); none disables GitHub Actions and Azure Pipelines annotations")
 }
 
+// guard keeps MSBuild and CI systems from reading ordinary output as diagnostics or commands.
+func (o *output) guard(env ops.Env) ops.Env {
+	if msbuild := o.readers.Format == diagnostic.MSBuild; msbuild || o.readers.Log != 0 { // a log gets no bars, even through a terminal
+		env.Stdout, env.Stderr = &render.Guard{To: env.Stdout, MSBuild: msbuild}, &render.Guard{To: env.Stderr, MSBuild: msbuild}
+	}
+	return env
+}
+
 // show runs a push or check with the reporter that suits standard error, prints
 // its result and turns the verdict into an exit status. It does so to the end though nobody
 // reads on: a build step that ends in "| head" succeeds, whatever became of the push.
@@ -53,9 +61,7 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return ops.Usage("--json and --diagnostics %s cannot be used together", o.readers.Format)
 	}
 	signal.Ignore(syscall.SIGPIPE)
-	if msbuild := o.readers.Format == diagnostic.MSBuild; msbuild || o.readers.Log != 0 { // a log gets no bars, even through a terminal
-		env.Stdout, env.Stderr = &render.Guard{To: env.Stdout, MSBuild: msbuild}, &render.Guard{To: env.Stderr, MSBuild: msbuild}
-	}
+	env = o.guard(env)
 	progress, finish := o.reporter(env)
 	early := &earlyErrors{Reporter: progress}
 	if o.readers.Format.ForTool() {

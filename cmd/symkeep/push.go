@@ -88,7 +88,7 @@ func newPushCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comm
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
-			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers, Stderr: env.Stderr}, lookup)
+			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers, Stderr: out.guard(env).Stderr}, lookup)
 			out.product, out.version = cfg.Product, cfg.Version
 			return out.show(env, func(r agent.Reporter) (api.Result, error) {
 				if sources.indexesServer() {

@@ -95,4 +95,13 @@ func TestGitTagFallback(t *testing.T) {
 	wantWarning("")
 	check("app", "1.0", "", "", "")
 	wantWarning("could not read the Git tag")
+
+	checkout, _ := os.Getwd()
+	os.Mkdir("build", 0o700)
+	t.Chdir("build")
+	check("app", "1.0", "", "", "")
+	wantWarning("could not read the Git tag")
+	t.Setenv("GIT_CEILING_DIRECTORIES", checkout)
+	check("app", "1.0", "", "", "")
+	wantWarning("")
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -29,13 +30,16 @@ func CheckoutError(ctx context.Context) error {
 	return err
 }
 
+// isInCheckout searches the current directory and its parents as Git does, which stops below any of GIT_CEILING_DIRECTORIES.
 func isInCheckout() bool {
+	ceilings := filepath.SplitList(os.Getenv("GIT_CEILING_DIRECTORIES"))
 	dir, err := os.Getwd()
 	for ; err == nil; dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
 			return true
 		}
-		if dir == filepath.Dir(dir) {
+		parent := filepath.Dir(dir)
+		if dir == parent || slices.ContainsFunc(ceilings, func(ceiling string) bool { return filepath.Clean(ceiling) == parent }) {
 			break
 		}
 	}

@@ -54,7 +54,7 @@ func (a *audit) checkMail(ctx context.Context, b *mailbox, limit time.Duration) 
 			return err
 		}
 		if lacking := unannounced(rows, got); len(lacking) > 0 {
-			a.tally.late("audit: %s: no message about %d verdicts, such as that of %s", name, len(lacking), lacking[0])
+			a.tally.late("audit: %s: no message about %d verdicts, for example for package %s", name, len(lacking), lacking[0])
 		}
 		problems, repeated := compareMessages(rows, got)
 		for _, problem := range problems {

@@ -84,7 +84,7 @@ type NodeStatus struct {
 	Maintenance int64          `json:"maintenance_ms,omitempty"` // its absence is planned for so long
 	Drain       *DrainProgress `json:"drain,omitempty"`          // while it is draining
 	Disk        DiskStatus     `json:"disk"`
-	Clock       int64          `json:"clock_skew_ms"`    // its wall clock less that of the node that answers
+	Clock       int64          `json:"clock_skew_ms"`    // its wall clock minus the responding node's
 	Links       string         `json:"links,omitempty"`  // how it connects to other nodes: plain, or TLS with the name of the key
 	Shares      []ShareStatus  `json:"shares,omitempty"` // its file shares, if it responds
 }

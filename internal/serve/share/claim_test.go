@@ -158,7 +158,7 @@ func TestReplacedBySymStore(t *testing.T) {
 	n.wantFile("000Admin/server.txt", "theirs")
 }
 
-// What the share did not make stays, also where its own files go.
+// Entries that the share did not create are kept, even at the paths of its own files.
 func TestForeignEntriesStay(t *testing.T) {
 	n := newNode(t)
 	k := pdb("a.pdb", 1)

@@ -17,5 +17,5 @@
 // The package owns only a directory that has its marker, and leaves files that it does not recognize alone. Memory grows by 9 bytes
 // per package, and by about 200 bytes per uncompressed file.
 //
-// FORMAT.md describes the directory. Its layout is that of "Using SymStore" in the Windows driver documentation, with a single tier.
+// FORMAT.md describes the directory. It uses the single-tier layout from "Using SymStore" in the Windows driver documentation.
 package share

@@ -66,7 +66,7 @@ func (m mountRecord) check() error {
 	return fmt.Errorf("%s was a mount point and no longer is: mount the volume again, or delete %s to rebuild the share without it", point, m.path())
 }
 
-// update records the share's volume, unless it is that of the data directory.
+// update records the share's volume, unless the data directory is on the same one.
 func (m mountRecord) update() error {
 	point, err := mountPointOf(m.shareDir)
 	if err != nil {

@@ -67,7 +67,7 @@ func (s *session) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// What must not be there goes first, so that a purge does not wait for the rest after a kill.
+	// Remove files first, so that after a kill a purge does not wait for other work.
 	for i, p := range all {
 		if p.purged {
 			s.erase(ctx, i+1)

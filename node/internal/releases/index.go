@@ -70,7 +70,10 @@ type push struct {
 // spelling returns the name of a version as its first package has it.
 func (v *version) spelling() string { return v.pushes[0].spelling }
 
-func (v *version) isGood() bool { return slices.ContainsFunc(v.pushes, (*push).isGood) }
+// isGood reports whether a good package counts for the version.
+func (v *version) isGood() bool {
+	return !v.hasNoOwnBuild && slices.ContainsFunc(v.pushes, (*push).isGood)
+}
 
 func (p *product) position(v *version) int {
 	at, _ := slices.BinarySearchFunc(p.versions, v, compareVersions)

@@ -33,7 +33,7 @@ func (l *lineage) isSuperseded(v *version) bool {
 		}
 		sameKind := o.Channel == v.Channel && (o.Stage == v.Stage || o.Stage == numbering.Final || o.Stage == numbering.Hotfix)
 		sameTrack := o.IsComparable(v.Rank) && o.track() == v.track()
-		if sameKind && sameTrack && l.hasKnownPrograms(o) {
+		if sameKind && sameTrack && l.hasKnownPrograms(o) && !l.isUnbuilt(o.name) {
 			return true
 		}
 	}

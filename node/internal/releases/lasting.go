@@ -144,7 +144,8 @@ func (l *lineage) nextFixed(index uint64, changed map[string]bool) *selection {
 		if !l.isFixed(v) || !v.isGood() {
 			continue
 		}
-		if hasChanged(v.name) || slices.ContainsFunc(l.fixedBaselines(v).Compared, hasChanged) {
+		chosen := l.fixedBaselines(v).Compared
+		if hasChanged(v.name) || slices.ContainsFunc(chosen, hasChanged) || slices.ContainsFunc(l.replaceUnbuilt(chosen), hasChanged) {
 			return l.selection(l.product.byName[v.name])
 		}
 	}

@@ -71,7 +71,7 @@ func (l *lineage) selection(v *version) *selection {
 	}
 	fixed := l.fixedBaselines(entry)
 	var baselines []*version
-	for _, name := range fixed.Compared {
+	for _, name := range l.replaceUnbuilt(fixed.Compared) {
 		if b := cmp.Or(l.product.byName[name], l.byName[name]); b != nil {
 			baselines = append(baselines, b)
 		}
@@ -79,6 +79,36 @@ func (l *lineage) selection(v *version) *selection {
 	selected := newSelection(v, baselines)
 	selected.fixed = fixed
 	return selected
+}
+
+// isUnbuilt reports whether a version of the timeline is a release that was only ever good in pushes that don't count for it.
+func (l *lineage) isUnbuilt(name string) bool {
+	v, good := l.product.byName[name], l.byName[name]
+	if v == nil || good == nil || !v.release.IsPinned() {
+		return false
+	}
+	return !slices.ContainsFunc(good.all, func(e *push) bool { return v.counts(e.id) })
+}
+
+// replaceUnbuilt replaces each unbuilt baseline with its own baselines, because a comparison with nothing would hide gaps.
+func (l *lineage) replaceUnbuilt(baselines []string) (replaced []string) {
+	seen := map[string]bool{}
+	var add func(names []string)
+	add = func(names []string) {
+		for _, name := range names {
+			if seen[name] {
+				continue
+			}
+			seen[name] = true
+			if l.isUnbuilt(name) {
+				add(l.parents(l.byName[name]))
+			} else {
+				replaced = append(replaced, name)
+			}
+		}
+	}
+	add(baselines)
+	return replaced
 }
 
 // precedes reports whether a version without fixed baselines may inherit lasting gaps and acceptances from another one. Versions

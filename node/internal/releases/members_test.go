@@ -196,6 +196,34 @@ func TestReleaseWithoutOwnBuild(t *testing.T) {
 	}
 }
 
+// TestBaselineWithoutGoodOwnBuild gives version 2 a baseline that is good only because of pushes from another commit.
+func TestBaselineWithoutGoodOwnBuild(t *testing.T) {
+	for _, source := range []string{"HEAD", "commit"} {
+		for _, tt := range []struct{ pushes, compared, gaps string }{
+			{"0 good a b, 1 failed a b tag=v1 OWN, 1 good a b OTHER, 2 good a", "[0]", "not-pushed[b]"},
+			{"0 good a, 1 failed a tag=v1 OWN, 1 good a tests OTHER, 2 good a", "[0]", ""},
+			{"0 good a b, 1 good a b OTHER, 2 good a b OTHER, 1 failed a b tag=v1 OWN, 2 good a tag=v2 OWN", "[0]", "not-pushed[b]"},
+			{"0 good a b, 1 failed a tag=v1 OWN, 1 good a OTHER, 1.1 failed a tag=v1.1 OWN, 1.1 good a OTHER, 2 good a", "[0]", "not-pushed[b]"},
+			{"0 good a, 1 failed a tag=v1 OWN, 1 good a OTHER, 2 good a, 1 good a b OWN", "[1]", "not-pushed[b]"},
+			{"1 failed a tag=v1 OWN, 1 good a b OTHER, 2 good a", "[]", ""},
+		} {
+			w := newWorldWithPins(t, raftfsm.MaxFeature)
+			pushes := strings.NewReplacer("OWN", source+"=aaaaaaa", "OTHER", source+"=bbbbbbb").Replace(tt.pushes)
+			for text := range strings.SplitSeq(pushes, ", ") {
+				w.push("app", text)
+				if err := w.recordGaps(t.Context(), "app", ""); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "2"})
+			if fmt.Sprint(r.Compared) != tt.compared || len(r.ComparedDeleted) > 0 || gapsText(r) != tt.gaps {
+				t.Errorf("after %s: compared with %v, of which %v are deleted, with the gaps %q, want %s with %q",
+					pushes, r.Compared, r.ComparedDeleted, gapsText(r), tt.compared, tt.gaps)
+			}
+		}
+	}
+}
+
 func TestCheckNamesOtherCommits(t *testing.T) {
 	for _, source := range []string{"HEAD", "commit"} {
 		w := newWorldWithPins(t, raftfsm.MaxFeature)

@@ -360,9 +360,9 @@ func TestOrphansAreShownAndKept(t *testing.T) {
 func TestLost(t *testing.T) {
 	c, ns := trio(t, 2)
 	e, old := ns[0].push("a", raw(1, 1000)), ns[0].push("b", raw(2, 1000))
-	c.await("two holders of each", func() bool { return c.holders(e.Digest, 2)() && c.holders(old.Digest, 2)() })
+	holders := slices.Sorted(slices.Values(ns[0].r.Owners(e.Digest))) // the node that got the push holds it only at first
+	c.await("two holders of each", func() bool { return slices.Equal(c.row(e.Digest).Holders, holders) && c.holders(old.Digest, 2)() })
 	c.retire(old.Digest)
-	holders := c.row(e.Digest).Holders
 	for away, want := range map[int]int{0: 0, 1: 0, 2: 1} {
 		if got, err := ns[0].r.Lost(bg, holders[:away]); got != (replication.LostBlobs{Needed: want}) || err != nil {
 			t.Errorf("with %d holders away %+v are lost, %v, want %d", away, got, err, want)

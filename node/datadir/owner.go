@@ -23,7 +23,7 @@ func nodeOwner(dataDir string) (owner, bool) {
 	return o, known && o.uid != 0
 }
 
-// written lists how the names begin that offline commands create in a data directory. Other files may belong to root on purpose.
+// written lists the prefixes of the files that offline commands create in a data directory. Other files may belong to root on purpose.
 var written = []string{"fsm.db", "local.db", "raft", "blobs", "quarantine", "tmp", "cache", "recounting", "recovering"}
 
 // RestoreOwner gives the node's user the files that root has created in a data directory, in this run or an earlier one. It does nothing

@@ -203,7 +203,7 @@ func (s *session) evictAll(victims []*usage) {
 	}
 }
 
-// refillPart is the inverse of the part of its space that a share must have free before it fetches older files again.
+// A share fetches older files again once 1/refillPart of its space is free.
 const refillPart = 8
 
 // hasRoomForOmitted reports whether enough space has become free to justify a pass.

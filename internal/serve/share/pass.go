@@ -37,7 +37,7 @@ func (p *passes) noteNeeded(f folder) {
 	p.needed = p.needed || f.needed && f.name == p.sweeping
 }
 
-// passRest is how many times as long as a pass took the share waits before it repeats it.
+// Before the share repeats a pass, it waits for passRest times the duration of the last one.
 const passRest = 10
 
 func (s *session) isPassDue() bool {

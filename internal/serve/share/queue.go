@@ -245,8 +245,8 @@ func (s *session) finishTasks() {
 	}
 }
 
-// costlyRest is how many times as long as a failed task took the share waits in addition before it tries again. It does not apply if the
-// download has failed, which may have taken long without any work.
+// The retry of a failed task is delayed by costlyRest times its duration. That does not apply if the download has failed, which may have
+// taken long without any work.
 const costlyRest = 10
 
 func (s *session) finish(res result) {

@@ -108,8 +108,9 @@ func (d *dispatcher) finish(ctx context.Context, a *attempt) {
 	if a.channel.token != "" {
 		d.state(a.channel.shared()).finished(a.seq, sharedError(a.err), d.pause)
 	}
+	now, jitter := time.Now(), d.Jitter() // the same for all targets, so that one mail retries them
 	for _, target := range a.targets {
-		d.reschedule(e.tasks[destination{a.channel, target}], a)
+		d.reschedule(e.tasks[destination{a.channel, target}], a, now, jitter)
 	}
 	if !d.Outbox.HasRules() {
 		e.progress.told = slices.Concat(e.progress.told, a.handled())
@@ -120,20 +121,20 @@ func (d *dispatcher) finish(ctx context.Context, a *attempt) {
 }
 
 // reschedule doesn't count an outage as an attempt. But a receiver that is down for only one message, again and again, rejects it.
-func (d *dispatcher) reschedule(t *task, a *attempt) {
+func (d *dispatcher) reschedule(t *task, a *attempt, now time.Time, jitter float64) {
 	const suspicious = 3
-	now, outageEnd := time.Now(), d.state(t.channel).outageEnd
+	outageEnd := d.state(t.channel).outageEnd
 	t.running = false
 	for _, s := range t.series {
 		delete(d.busy, s)
 	}
 	if refusal := refusalOf(a.later, t.target); refusal != nil {
-		t.reject(now, d.backoff(t.attempts, d.cfg.MaxDelay), outageEnd)
+		t.reject(now, d.backoff(t.attempts, d.cfg.MaxDelay, jitter), outageEnd)
 		t.attempts++
 		d.Log.Warn("notification rejected, will retry", "seq", t.seq, "attempt", t.attempts, "delay", t.notBefore.Sub(now), "err", list(refusal))
 	} else if a.channelWorked && a.mayConcernMessage() {
 		if t.failures++; t.failures >= suspicious {
-			t.reject(now, d.backoff(t.failures, d.cfg.MaxPause), outageEnd)
+			t.reject(now, d.backoff(t.failures, d.cfg.MaxPause, jitter), outageEnd)
 		}
 	}
 }

@@ -2,10 +2,12 @@ package notify_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
@@ -23,7 +25,7 @@ func TestWorkerRefusedForNow(t *testing.T) {
 		return ""
 	}})
 	o := newOutbox(1)
-	start(t, o, relay(t, s, "smtp://%s", ""), nil)
+	_, log := start(t, o, relay(t, s, "smtp://%s", ""), nil)
 	o.settle(t)
 	first, second := <-s.got, <-s.got
 	if !slices.Equal(first.to, []string{"a@corp.example"}) || !slices.Equal(second.to, []string{"b@corp.example"}) || len(s.messages) != 2 {
@@ -37,6 +39,30 @@ func TestWorkerRefusedForNow(t *testing.T) {
 	}
 	if len(o.alarms) > 0 {
 		t.Errorf("alarms %q, want none", o.alarms)
+	}
+	if delays := regexp.MustCompile(`delay=\S+`).FindAllString(log.String(), 4); fmt.Sprint(delays) != "[delay=1ms delay=2ms delay=4ms delay=4ms]" {
+		t.Errorf("%s, want delays that double up to their limit", delays)
+	}
+}
+
+// TestWorkerRetriesRecipientsTogether checks that the jitter doesn't split a greylisted mail.
+func TestWorkerRetriesRecipientsTogether(t *testing.T) {
+	t.Parallel()
+	var asked, jittered atomic.Int32
+	s := startServer(t, &server{rcpt: func(string) string {
+		if asked.Add(1) <= 2 {
+			return "450 greylisted"
+		}
+		return ""
+	}})
+	o := newOutbox(1)
+	o.jitter = func() float64 { return float64(jittered.Add(1) % 2) }
+	start(t, o, relay(t, s, "smtp://%s", ""), func(c *notify.Config) {
+		c.FirstDelay, c.MaxPause, c.MaxDelay = 100*time.Millisecond, time.Second, time.Second
+	})
+	o.settle(t)
+	if first := <-s.got; len(first.to) != 2 {
+		t.Errorf("the first mail went to %q, want both recipients", first.to)
 	}
 }
 

@@ -195,15 +195,15 @@ func (w *Worker) pause(n int, err error) time.Duration {
 	if isRefusal(err) { // of the mail relay
 		return lockout * w.cfg.MaxPause
 	}
-	return w.backoff(n-1, w.cfg.MaxPause)
+	return w.backoff(n-1, w.cfg.MaxPause, w.Jitter())
 }
 
 // backoff returns the wait after the failure of attempt n, counted from 0: half
 // to all of FirstDelay times 2^n, at most limit.
-func (w *Worker) backoff(n int, limit time.Duration) time.Duration {
+func (w *Worker) backoff(n int, limit time.Duration, jitter float64) time.Duration {
 	d := limit
 	if n < 30 {
 		d = min(d, w.cfg.FirstDelay<<n)
 	}
-	return d/2 + time.Duration(float64(d/2)*w.Jitter())
+	return d/2 + time.Duration(float64(d/2)*jitter)
 }

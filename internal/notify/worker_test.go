@@ -34,13 +34,14 @@ type outbox struct {
 	rules    bool          // HasRules
 	retries  uint64
 	failed   map[catalog.PackageID]bool // packages that follow a failed one
+	jitter   func() float64             // as in notify.Deps
 }
 
 func newOutbox(n int) *outbox {
 	o := &outbox{
 		settings: catalog.Settings{Replicas: 1, MailFrom: "symkeep@corp.example", MailTo: []string{"a@corp.example", "b@corp.example"}},
 		packages: map[catalog.PackageID]catalog.Package{}, files: map[catalog.PackageID][]catalog.File{},
-		began: time.Now(), changed: make(chan struct{}, 1000),
+		began: time.Now(), changed: make(chan struct{}, 1000), jitter: func() float64 { return 1 },
 	}
 	for i := range n {
 		p, files := failedPackage()
@@ -230,7 +231,7 @@ func startWith(t *testing.T, o *outbox, r *notify.Relay, secrets notify.SecretFi
 	}
 	log = &lockedBuilder{}
 	w, err := notify.NewWorker(cfg, notify.Deps{
-		Outbox: o, Packages: o, Relay: r, Secrets: secrets, Jitter: func() float64 { return 1 },
+		Outbox: o, Packages: o, Relay: r, Secrets: secrets, Jitter: o.jitter,
 		Node: func(catalog.NodeID) string { return "node-2" }, Alarm: o.alarm, Log: slog.New(slog.NewTextHandler(log, nil)),
 	})
 	if err != nil {

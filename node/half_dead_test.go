@@ -196,6 +196,7 @@ func TestLeaderLosesLargePackets(t *testing.T) {
 		large := raftfsm.RaiseAlarm{Alarm: catalog.Alarm{Node: old.id.Node, Code: catalog.AlarmClock, Text: strings.Repeat("x", 2000)}}
 		var proposing sync.WaitGroup
 		defer proposing.Wait()
+		defer c.lowMTU.Store(nil) // otherwise the proposal never ends after a failure
 		proposing.Go(func() { old.leader.ProposeHere(large) })
 		time.Sleep(20 * time.Second)
 		if !others[0].leader.Leads() && !others[1].leader.Leads() {

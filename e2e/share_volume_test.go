@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"symkeep/e2e/internal/shareaudit"
+	"symkeep/e2e/rig"
 )
 
 // TestShareVolume takes the volume of a share away, and makes it read-only. The node serves HTTP throughout, and the share recovers.
@@ -68,4 +70,40 @@ func TestShareVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitShare("")
+}
+
+// TestHungShare makes the writes to a share hang. The node accepts and serves a push, and stops without waiting for the share.
+func TestHungShare(t *testing.T) {
+	f := newFleet(t, rig.Config{Hosts: 1, Disk: rig.Disk{Kind: rig.DiskFUSE}})
+	h := f.Host(1)
+	volume := filepath.Join(h.DataDir(), "..", "share")
+	h.SetFlags("--share-unpacked-dir", volume)
+	f.must(h.Restart())
+	awaitShare := func(isCurrent bool) {
+		t.Helper()
+		eventually(t, fmt.Sprintf("a share with current=%t", isCurrent), func() error {
+			st, err := f.status(h)
+			if shares := line(st, h).Shares; err == nil && (len(shares) != 1 || shares[0].Current != isCurrent) {
+				return fmt.Errorf("shares %+v", shares)
+			}
+			return err
+		})
+	}
+	awaitShare(true)
+
+	f.must(h.Sicken(rig.Sickness{HangWrite: true, Only: "share"}))
+	build, m := filepath.Join(f.dir, "build"), shareaudit.Module{Name: "app", No: 1}
+	f.must(m.Write(shareaudit.FullPDB, build, m.Name))
+	f.keep(mustPush(t, h.URL(), "app", build))
+	f.served(h)
+	awaitShare(false)
+	f.must(h.Stop(time.Minute))
+
+	f.must(h.Sicken(rig.Sickness{}))
+	f.must(h.Start())
+	awaitShare(true)
+	r := m.Request(shareaudit.FullPDB)
+	if _, err := os.Stat(filepath.Join(volume, r.Name, r.ID, r.Name)); err != nil {
+		t.Error(err)
+	}
 }

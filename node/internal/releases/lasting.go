@@ -40,6 +40,7 @@ type gapHistory struct {
 	unrecorded map[string][]catalog.LastingGap
 	order      []string            // keys of unrecorded, baselines before their descendants
 	baselines  []catalog.Baselines // that are not recorded yet
+	narrowed   map[string]bool     // of the changed versions; see isNarrowed
 }
 
 // gapsOf returns the lasting gaps of a version, preferring newly computed ones to those in the catalog.
@@ -77,6 +78,10 @@ func (s *Service) computeGapHistory(ctx context.Context, name, stale string) (*g
 				changed[e.version.name] = true
 				first = min(first, p.position(e.version))
 			}
+		}
+		l.narrowed = map[string]bool{}
+		for name := range changed {
+			l.narrowed[name] = versions.isNarrowed(name)
 		}
 		l.seen = seen
 		l.baselines = versions.unrecorded(row.Recorded)
@@ -144,8 +149,7 @@ func (l *lineage) nextFixed(index uint64, changed map[string]bool) *selection {
 		if !l.isFixed(v) || !v.isGood() {
 			continue
 		}
-		chosen := l.fixedBaselines(v).Compared
-		if hasChanged(v.name) || slices.ContainsFunc(chosen, hasChanged) || slices.ContainsFunc(l.replaceUnbuilt(chosen), hasChanged) {
+		if hasChanged(v.name) || slices.ContainsFunc(l.followUnbuilt(l.fixedBaselines(v).Compared), hasChanged) {
 			return l.selection(l.product.byName[v.name])
 		}
 	}
@@ -178,6 +182,12 @@ func (s *Service) recomputeGaps(ctx context.Context, l *gapHistory, selected *se
 		if err != nil {
 			return err
 		}
+	}
+	isRepeatable := v.fixed != nil && !alone && !slices.ContainsFunc(all[1:], func(b *release) bool { return len(b.programs) == 0 })
+	if isRepeatable { // a recorded gap may come from a push that no longer counts; the comparison finds the others again
+		r.lasting = slices.DeleteFunc(slices.Clone(r.lasting), func(g catalog.LastingGap) bool {
+			return l.narrowed[catalog.VersionKey(l.product, g.Version)]
+		})
 	}
 	compared := r.compareWith(all[1:], r.programs)
 	gaps, dropped := truncateLastingGaps(compared.lasting(r))

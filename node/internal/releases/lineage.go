@@ -71,7 +71,7 @@ func (l *lineage) selection(v *version) *selection {
 	}
 	fixed := l.fixedBaselines(entry)
 	var baselines []*version
-	for _, name := range l.replaceUnbuilt(fixed.Compared) {
+	for _, name := range slices.DeleteFunc(l.followUnbuilt(fixed.Compared), l.isUnbuilt) {
 		if b := cmp.Or(l.product.byName[name], l.byName[name]); b != nil {
 			baselines = append(baselines, b)
 		}
@@ -90,8 +90,26 @@ func (l *lineage) isUnbuilt(name string) bool {
 	return !slices.ContainsFunc(good.all, func(e *push) bool { return v.counts(e.id) })
 }
 
-// replaceUnbuilt replaces each unbuilt baseline with its own baselines, because a comparison with nothing would hide gaps.
-func (l *lineage) replaceUnbuilt(baselines []string) (replaced []string) {
+// isNarrowed reports whether a version is a release that leaves out some of its good pushes, and still has all its own builds.
+func (l *lineage) isNarrowed(name string) bool {
+	v, good := l.product.byName[name], l.byName[name]
+	if v == nil || good == nil {
+		return false
+	}
+	isLeftOut := func(e *push) bool { return e.isGood() && v.leavesOut(e.id) }
+	isLost := func(e *push) bool {
+		if e.isGood() {
+			return false
+		}
+		row, err := l.fsm.Package(e.id)
+		return err != nil || v.release.IsOwnBuild(row)
+	}
+	return slices.ContainsFunc(good.all, isLeftOut) && !slices.ContainsFunc(good.all, isLost)
+}
+
+// followUnbuilt returns the baselines, each unbuilt one followed by its own baselines. These replace it in a check, because a
+// comparison with nothing would hide gaps.
+func (l *lineage) followUnbuilt(baselines []string) (all []string) {
 	seen := map[string]bool{}
 	var add func(names []string)
 	add = func(names []string) {
@@ -100,15 +118,14 @@ func (l *lineage) replaceUnbuilt(baselines []string) (replaced []string) {
 				continue
 			}
 			seen[name] = true
+			all = append(all, name)
 			if l.isUnbuilt(name) {
 				add(l.parents(l.byName[name]))
-			} else {
-				replaced = append(replaced, name)
 			}
 		}
 	}
 	add(baselines)
-	return replaced
+	return all
 }
 
 // precedes reports whether a version without fixed baselines may inherit lasting gaps and acceptances from another one. Versions

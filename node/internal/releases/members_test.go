@@ -196,6 +196,18 @@ func TestReleaseWithoutOwnBuild(t *testing.T) {
 	}
 }
 
+// pushAndRecord makes a list of pushes, and records the gaps after each. OWN and OTHER stand for two commits from the source.
+func (w *world) pushAndRecord(t *testing.T, source, pushes string) {
+	t.Helper()
+	pushes = strings.NewReplacer("OWN", source+"=aaaaaaa", "OTHER", source+"=bbbbbbb").Replace(pushes)
+	for text := range strings.SplitSeq(pushes, ", ") {
+		w.push("app", text)
+		if err := w.recordGaps(t.Context(), "app", ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestBaselineWithoutGoodOwnBuild gives version 2 a baseline that is good only because of pushes from another commit.
 func TestBaselineWithoutGoodOwnBuild(t *testing.T) {
 	for _, source := range []string{"HEAD", "commit"} {
@@ -208,18 +220,54 @@ func TestBaselineWithoutGoodOwnBuild(t *testing.T) {
 			{"1 failed a tag=v1 OWN, 1 good a b OTHER, 2 good a", "[]", ""},
 		} {
 			w := newWorldWithPins(t, raftfsm.MaxFeature)
-			pushes := strings.NewReplacer("OWN", source+"=aaaaaaa", "OTHER", source+"=bbbbbbb").Replace(tt.pushes)
-			for text := range strings.SplitSeq(pushes, ", ") {
-				w.push("app", text)
-				if err := w.recordGaps(t.Context(), "app", ""); err != nil {
-					t.Fatal(err)
-				}
-			}
+			w.pushAndRecord(t, source, tt.pushes)
 			r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "2"})
 			if fmt.Sprint(r.Compared) != tt.compared || len(r.ComparedDeleted) > 0 || gapsText(r) != tt.gaps {
-				t.Errorf("after %s: compared with %v, of which %v are deleted, with the gaps %q, want %s with %q",
-					pushes, r.Compared, r.ComparedDeleted, gapsText(r), tt.compared, tt.gaps)
+				t.Errorf("%s: after %s: compared with %v, of which %v are deleted, with the gaps %q, want %s with %q",
+					source, tt.pushes, r.Compared, r.ComparedDeleted, gapsText(r), tt.compared, tt.gaps)
 			}
+		}
+	}
+}
+
+// TestBaselineChangesLater changes which pushes count for version 1 after the gaps of version 3 were recorded.
+func TestBaselineChangesLater(t *testing.T) {
+	for _, between := range []string{"2 good a", "2 failed a tag=v2 OWN, 2 good a OTHER"} {
+		for _, tt := range []struct{ before, change, gaps string }{
+			{"0 good a b, 1 good a b c OTHER", "1 failed a tag=v1 OWN", "not-pushed[b]"},
+			{"0 good a, 1 failed a tag=v1 OWN, 1 good a OTHER", "1 good a b OWN", "not-pushed[b]"},
+			{"0 good a, 1 good a c OTHER", "1 good a tag=v1 OWN", ""},
+			{"0 good a, 1 good a b c OTHER", "1 good a b tag=v1 OWN", "not-pushed[b]"},
+			{"0 good a b, 1 good a b c OTHER", "1 good a tag=v1 OWN", "not-pushed[b]"},
+		} {
+			w := newWorldWithPins(t, raftfsm.MaxFeature)
+			pushes := strings.Join([]string{tt.before, between, "3 good a", tt.change, "4 good a"}, ", ")
+			w.pushAndRecord(t, "HEAD", pushes)
+			for _, version := range []string{"3", "4"} {
+				if r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: version}); gapsText(r) != tt.gaps {
+					t.Errorf("after %s: version %s has the gaps %q, want %q", pushes, version, gapsText(r), tt.gaps)
+				}
+			}
+		}
+	}
+}
+
+// TestLaterTagKeepsGapsOfDeletedPackages deletes a package that is needed to find a gap again, before version 1 is tagged.
+func TestLaterTagKeepsGapsOfDeletedPackages(t *testing.T) {
+	pushes := []string{"0 good a", "1 good a HEAD=bbbbbbb", "1 good b HEAD=aaaaaaa", "2 good a", "3 good a"}
+	for _, deleted := range pushes[2:4] {
+		w := newWorldWithPins(t, raftfsm.MaxFeature)
+		ids := map[string]catalog.PackageID{}
+		for _, text := range pushes {
+			ids[text] = w.push("app", text)
+		}
+		if _, err := w.Deleter().Propose(t.Context(), raftfsm.DeletePackage{Package: ids[deleted]}); err != nil {
+			t.Fatal(err)
+		}
+		w.push("app", "1 good a tag=v1 HEAD=aaaaaaa")
+		w.pushAndRecord(t, "HEAD", "3 good a")
+		if r := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "3"}); gapsText(r) != "not-pushed[b]" {
+			t.Errorf("gaps without the push %q = %q, want not-pushed[b]", deleted, gapsText(r))
 		}
 	}
 }

@@ -18,14 +18,12 @@ import (
 // TrustTime is how long bytes may be sent after they were verified. It can be long, because disks fail slowly.
 const TrustTime = 15 * time.Minute
 
-// settleTime returns how long after a write the timestamps of a file may still hide another write. Most file systems advance them with
-// the tick of the kernel, but some only every two seconds.
-func settleTime(file os.FileInfo) time.Duration {
-	if file.ModTime().Nanosecond() == 0 {
-		return 2 * time.Second
-	}
-	return 50 * time.Millisecond
-}
+// File timestamps advance only with the tick of the kernel, or on some file systems with coarsestTick, so a write right after another one
+// may leave them as they are. The cache therefore sets the modification time back by backdating after each of its own writes.
+const (
+	backdating   = time.Minute
+	coarsestTick = 2 * time.Second
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -45,7 +43,7 @@ type CacheLayout struct {
 // is safe for concurrent use.
 //
 // Other programs may change the file at any time. Its attributes reveal that, except around the cache's own writes. So a block is
-// trusted only if it was verified well after the last write, or after the download that needs it began.
+// trusted only if it was verified after the last write had settled, or after the download that needs it began.
 type CachedFile struct {
 	c      *Cache
 	layout CacheLayout
@@ -61,7 +59,7 @@ type CachedFile struct {
 	size     int64       // bytes, including a running write
 	reserved int64       // bytes that are still to come
 	info     os.FileInfo // after the last write; nil during a write
-	written  time.Time   // when the last write ended
+	settled  time.Time   // since when every change of the file shows in its attributes
 	dropped  bool
 }
 
@@ -250,17 +248,31 @@ func (f *CachedFile) write(i int, data []byte) error {
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	after, err := os.Lstat(f.path) // Windows may update the time when the file is closed
+	after, settled, err := backdate(f.path) // Windows may update the time when the file is closed
 	if err != nil || after.Size() != off+int64(len(data)) {
 		return errNotCached
 	}
 	crc := crc32.Checksum(data, castagnoli)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f.info, f.written = after, time.Now()
+	f.info, f.settled = after, settled
 	f.blocks[i] = cachedBlock{off: off, size: len(data), crc: crc, checked: begun}
 	f.stored++
 	return nil
+}
+
+// backdate sets back the modification time of a file that was just written. It returns the new attributes, and the time from which any
+// write changes them. That is later if the file system refuses, or if another program has written meanwhile.
+func backdate(path string) (info os.FileInfo, settled time.Time, err error) {
+	past := time.Now().Add(-backdating)
+	refused := os.Chtimes(path, time.Time{}, past) != nil
+	if info, err = os.Lstat(path); err != nil {
+		return nil, time.Time{}, err
+	}
+	if refused || info.ModTime().Sub(past).Abs() > coarsestTick {
+		return info, time.Now().Add(coarsestTick), nil
+	}
+	return info, time.Now(), nil
 }
 
 // openForAppend creates the file, or opens it if it still matches the attributes after the last write. Appending cannot leave a gap of
@@ -320,7 +332,7 @@ func (f *CachedFile) trust(i int, seen os.FileInfo, since time.Time) (trusted bo
 	now := time.Now()
 	atRest := seen != nil && seen == f.info
 	isTrusted := func(b cachedBlock) bool {
-		settled := atRest && b.checked.Sub(f.written) > settleTime(seen)
+		settled := atRest && b.checked.After(f.settled)
 		return now.Sub(b.checked) <= TrustTime && (settled || b.checked.After(since))
 	}
 	end := f.blocks[i].off + int64(f.blocks[i].size)

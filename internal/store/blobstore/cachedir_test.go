@@ -52,6 +52,37 @@ func TestChangeDuringWriteReachesNoLaterClient(t *testing.T) {
 	}
 }
 
+// A new file is verified once, and not by each of the clients that wait for it.
+func TestNewFileIsTrustedAfterOneCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c := openCache(t, 1000)
+		b := raw(1, 100)
+		mustFill(t, c, b)
+		path := onlyFile(t, s)
+		if info, err := os.Stat(path); err != nil || time.Since(info.ModTime()) <= 2*time.Second {
+			t.Errorf("the file's time is not in the past (%v), so a write in the same tick would go unnoticed", err)
+		}
+		f := c.Use(layoutOf(b).Key)
+		defer f.Release()
+		locate := func() error {
+			time.Sleep(time.Microsecond)
+			block, err := f.Locate(0, time.Now())
+			if err == nil {
+				block.Release()
+			}
+			return err
+		}
+		if err := locate(); err != nil {
+			t.Fatal(err)
+		}
+		flipByte(t, path)
+		f.AcceptAttributes() // so only another check would notice
+		if err := locate(); err != nil {
+			t.Errorf("the second Locate = %v, want no new check", err)
+		}
+	})
+}
+
 func TestCacheDirectoryIsCreatedAgain(t *testing.T) {
 	var log bytes.Buffer
 	s, c := openCacheWith(t, blobstore.Config{Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(&log, nil))}, 1000)

@@ -24,14 +24,14 @@ func (rules clusterRules) excuseWaived(ctx context.Context, r api.Result, files 
 	ctx, cancel := context.WithTimeout(ctx, cfg.Probe)
 	defer cancel()
 	response, err := rules.server.WaivedFiles(ctx, q)
-	isUnknown := err != nil
 	waived := map[string]bool{}
 	for _, file := range response.Paths {
 		waived[file] = true
 	}
 	for no, f := range r.Files {
 		isFinal := cfg.LeaveOut || isNamedBuildSystemFile(files[no])
-		if waived[f.Path] || isUnknown && !isFinal {
+		mayBeWaived := err != nil && !isFinal // the server didn't respond, so its validation decides
+		if waived[f.Path] || mayBeWaived {
 			validate.Excuse(f.Findings, cfg.Product, true)
 		}
 	}

@@ -80,7 +80,7 @@ func TestLimitHints(t *testing.T) {
 		}
 	}
 	do(2, "", "token", "create", "--debugger", "--product", "Shop.*", "typo")
-	for _, typed := range []string{"shop.core", "Shop.Cor", "Shop"} {
+	for _, typed := range []string{"shop.core", "Shop.Cor", "Shop", "Shop.Core,Shop.Cor"} {
 		wantHints("token for "+typed, do(0, "", "token", "create", "--debugger", "--product", typed, "typo").stderr)
 	}
 	rule := do(0, "", "cluster", "trust", "add", "--issuer", oidctest.New(t).URL, "--claim", "repository=acme/shop", "--role", "reader", "--product", "Shop")

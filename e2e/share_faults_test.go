@@ -20,7 +20,7 @@ import (
 
 // TestShareAfterKill kills the node that keeps the tree while pushes run, twice,
 // and leaves behind what a crash can leave. After the last start the tree has
-// exactly the files of the good packages.
+// exactly the files of the good packages, and one that the node didn't write.
 func TestShareAfterKill(t *testing.T) {
 	t.Parallel()
 	const pushes = 6
@@ -65,8 +65,8 @@ func TestShareAfterKill(t *testing.T) {
 	eventually(t, "the tree has exactly the files of the good packages", func() error {
 		got, missing := keeper.tree(t), slices.Collect(maps.Keys(want))
 		missing = slices.DeleteFunc(missing, func(p string) bool { return slices.Contains(got, p) })
-		if len(missing) > 0 || len(got) != len(want) {
-			return fmt.Errorf("%d files, want %d; missing %v", len(got), len(want), missing)
+		if len(missing) > 0 || len(got) != len(want)+1 {
+			return fmt.Errorf("%d files, want %d; missing %v", len(got), len(want)+1, missing)
 		}
 		return nil
 	})
@@ -83,6 +83,9 @@ func TestShareAfterKill(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(keeper.share, "app.exe/0000000A1000")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("empty folder: %v, want it gone", err)
+	}
+	if _, err := os.Stat(filepath.Join(keeper.share, foreignCabinet)); err != nil {
+		t.Errorf("foreign cabinet: %v, want it kept", err)
 	}
 }
 
@@ -197,7 +200,10 @@ func (s *sharing) records(t *testing.T) map[string]string {
 	return found
 }
 
-// litter leaves what a crash can leave: a half-written file, and an empty folder.
+// foreignCabinet is a path in the tree that belongs to no package.
+const foreignCabinet = "app.pdb/000000000000000000000000000000001/app.pd_"
+
+// litter adds what a crash can leave, which is a half-written file and an empty folder. It also adds foreignCabinet.
 func (s *sharing) litter(t *testing.T) {
 	t.Helper()
 	files := s.tree(t)
@@ -209,6 +215,7 @@ func (s *sharing) litter(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(s.share, ".tmp/new-HALF"), string(cabinet[:len(cabinet)/2]))
+	write(t, filepath.Join(s.share, foreignCabinet), string(cabinet))
 	if err := os.MkdirAll(filepath.Join(s.share, "app.exe/0000000A1000"), 0o755); err != nil {
 		t.Fatal(err)
 	}

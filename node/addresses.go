@@ -89,7 +89,7 @@ func (n *Node) gossipConfig() gossip.Config {
 		Known:     func() []string { return n.memberChanges.Seeds() },
 		Keys:      n.keys,
 		Listen:    n.cfg.network.listenGossip,
-		Logger:    quietlog.Omit(n.log), // memberlist goes on about whoever is of another cluster
+		Logger:    quietlog.Omit(n.log), // memberlist logs every packet from another cluster
 	}
 }
 

@@ -38,8 +38,7 @@ func (n *Node) awaitRaft(ctx context.Context) bool {
 	}
 }
 
-// enter makes this node part of a cluster, for good, and starts raft. It does
-// nothing if that has happened.
+// enter permanently records which cluster this node belongs to, and starts Raft. Later calls do nothing.
 func (n *Node) enter(cluster catalog.ClusterID) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

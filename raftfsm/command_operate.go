@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -95,7 +94,8 @@ type CheckContents struct{}
 const CheckPause = 2_000
 
 func (c ChangeSettings) needsRaise() bool {
-	opensSources := c.Access != nil && c.Access.SourcesOpen
-	hasLists := c.NotifyRules != nil && slices.ContainsFunc(*c.NotifyRules, catalog.NotifyRule.HasLists)
-	return opensSources || hasLists
+	var changed catalog.Settings
+	set(&changed.Access, c.Access)
+	set(&changed.NotifyRules, c.NotifyRules)
+	return settingsNeedRaise(changed)
 }

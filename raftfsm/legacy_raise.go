@@ -92,15 +92,16 @@ func (s *state) startPinnedReleases() {
 // catalog.NewReceiver, so it also covers the queued notices.
 func (s *state) keepMailingGoodPackages() {
 	outcomes := []catalog.Outcome{catalog.OutcomeGood, catalog.OutcomeFailed, catalog.OutcomeStuck}
-	next := s.head.Settings
-	for addresses := range slices.Chunk(next.MailTo, catalog.MaxNotifyTargets) {
+	for addresses := range slices.Chunk(s.head.Settings.MailTo, catalog.MaxNotifyTargets) {
+		next := s.head.Settings
 		rule := catalog.NotifyRule{Name: "mail-to", On: outcomes, To: slices.Clone(addresses)}
 		if earlier := len(next.NotifyRules); earlier > 0 {
 			rule.Name = fmt.Sprint(rule.Name, "-", earlier+1)
 		}
 		next.NotifyRules = append(next.NotifyRules, rule)
-	}
-	if next.Validate() == nil { // invalid settings would block every later change
+		if next.Validate() != nil { // the rules have reached their size limit, and invalid settings would block every later change
+			return
+		}
 		s.head.Settings = next
 	}
 }

@@ -97,7 +97,7 @@ func TestRaiseKeepsMailingGoodPackages(t *testing.T) {
 		{"level 4", 4, raftfsm.MaxFeature, one, one},
 		{"level 6", 6, raftfsm.MaxFeature, one, one},
 		{"too many for one rule", 4, raftfsm.MaxFeature, many, many},
-		{"too many for all rules", 4, raftfsm.MaxFeature, addresses(2000), nil},
+		{"too many for all rules", 4, raftfsm.MaxFeature, addresses(2000), addresses(900)},
 		{"no recipients", 4, raftfsm.MaxFeature, []string{}, nil},
 		{"the cluster had rules", 7, raftfsm.MaxFeature, one, nil},
 		{"raise of a released version", 4, raftfsm.PreviousFeature, one, nil},

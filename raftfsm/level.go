@@ -39,10 +39,15 @@ func CheckAppend(c Command, level int) error {
 // checkRaised refuses a command that needs FeatureDefaults at a lower level.
 func checkRaised(c Command, level int) error {
 	if fields, ok := c.(withNewFields); ok && level < FeatureDefaults && fields.needsRaise() {
-		return fmt.Errorf("requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`: %w",
-			FeatureDefaults, level, catalog.ErrConflict)
+		return NotRaised(level)
 	}
 	return nil
+}
+
+// NotRaised returns the error for a feature that is not available at a level below FeatureDefaults. It wraps catalog.ErrConflict.
+func NotRaised(level int) error {
+	return fmt.Errorf("requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`: %w",
+		FeatureDefaults, level, catalog.ErrConflict)
 }
 
 // precedesRaise reports whether a command founds a cluster, or keeps one running until its raise. Every level can apply these.

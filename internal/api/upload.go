@@ -33,9 +33,9 @@ func (c *Client) UploadOffset(ctx context.Context, id catalog.PackageID, d catal
 	return offset, err == nil && length == offset, nil
 }
 
-// Upload sends an uncompressed blob in one request, as a script with curl does. body holds the size-offset bytes from offset on.
-// Upload returns once enough members have stored the blob. An *Error with status 409 means that the offset is not the one that
-// UploadOffset returns.
+// Upload sends an uncompressed blob in one request. size is the size of the whole blob, and body contains its bytes from offset to the
+// end. Upload returns once enough members have stored the blob. It returns an *Error with status 409 if the node expects another
+// offset; see UploadOffset.
 func (c *Client) Upload(ctx context.Context, id catalog.PackageID, d catalog.Digest, offset, size int64, body io.Reader) (catalog.Receipt, error) {
 	var out catalog.Receipt
 	req, err := c.request(ctx, "PUT", uploadPath(id, d), body)

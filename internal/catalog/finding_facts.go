@@ -45,12 +45,6 @@ func NewFinding(code string, severity Severity, message string) Finding {
 	return Finding{Code: code, Severity: severity, Message: message, Facts: FindingFacts{Typed: true}}
 }
 
-// WithFacts returns the finding with its facts and links, which it decodes if the finding is from an older row.
-func (f Finding) WithFacts() Finding {
-	f.Links, f.Facts = f.links(), f.facts()
-	return f
-}
-
 func (f Finding) facts() FindingFacts {
 	if f.Facts.Typed {
 		return f.Facts

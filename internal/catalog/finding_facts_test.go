@@ -11,11 +11,12 @@ func TestTypedFindingsIgnoreTheirWording(t *testing.T) {
 	const message = `app: needs "apphost.dbg", which is in package 01JD3Z00000000000000000000; this is normal for a runtime library`
 	old := catalog.Finding{Code: "ELF-DLINK-MISSING", Severity: catalog.Info, Message: message}
 	if !old.ExcusesThirdPartyFile() || old.DebugFile() != "apphost.dbg" || len(old.OtherPackages()) != 1 {
-		t.Errorf("decoded finding = %+v", old.WithFacts())
+		t.Errorf("old finding: excuses = %v, debug file = %q, packages = %v", old.ExcusesThirdPartyFile(), old.DebugFile(), old.OtherPackages())
 	}
 	typed := catalog.NewFinding(old.Code, old.Severity, message)
-	if typed.WithFacts() != typed || typed.ExcusesThirdPartyFile() {
-		t.Errorf("typed finding = %+v, want no facts from its message", typed.WithFacts())
+	if typed.ExcusesThirdPartyFile() || typed.DebugFile() != "" || len(typed.OtherPackages()) > 0 {
+		t.Errorf("typed finding: excuses = %v, debug file = %q, packages = %v, want no facts from its message",
+			typed.ExcusesThirdPartyFile(), typed.DebugFile(), typed.OtherPackages())
 	}
 }
 
@@ -39,7 +40,8 @@ func FuzzMessageParts(f *testing.F) {
 	f.Add("app.pdb", "app.pdb: the file is cut off: 1 of 2 bytes; at 0x1. Copy it again.")
 	f.Add("", `a: was linked with b.pdb 1; the product has accepted this gap`)
 	f.Fuzz(func(t *testing.T, name, message string) {
-		found := catalog.Finding{Code: "GEN-NOLINES", Message: message}.WithFacts()
+		found := catalog.Finding{Code: "GEN-NOLINES", Message: message}
+		_, _, _ = found.Reason(), found.DebugFile(), found.OtherPackages() // these decode the message
 		parts := found.Parts(name)
 		found.Message = parts.Message()
 		if again := found.Parts(name); again.Message() != found.Message {

@@ -8,7 +8,7 @@ import (
 
 // Codes of findings that the catalog reads.
 const (
-	CodeAlias    = "GEN-ALIAS"    // a binary contains another name than that of its file
+	CodeAlias    = "GEN-ALIAS"    // a binary's internal name differs from its file name
 	CodeAltLink  = "ELF-ALTLINK"  // a file needs a dwz file that its package does not have
 	CodeConflict = "GEN-CONFLICT" // two files with different content have the same key
 	CodeOwner    = "GEN-OWNER"    // not all readers get a file, because another product has its id

@@ -30,7 +30,7 @@ type File struct {
 	PackedSize int64          `json:"packed_size"`
 	Fetched    time.Time      `json:"fetched"`
 
-	// Entry is the KEY of node/internal/serve/upstream/FORMAT.md, if it is not the one that the caller derives. Since feature level 14.
+	// Entry identifies the file's cache entry (KEY in node/internal/serve/upstream/FORMAT.md). It is zero if the caller can derive it.
 	Entry catalog.Digest `json:"entry,omitzero"`
 }
 

@@ -174,8 +174,8 @@ func TestAssemblerIsAsStrictAsCabextract(t *testing.T) {
 	}
 }
 
-// FuzzStrictGZ feeds anything as the only group of a gz container. What the strict decoder
-// takes, the inflater of VerifyRaw takes too, to the same bytes.
+// FuzzStrictGZ uses arbitrary bytes as the only group of a gz container. If the strict decoder accepts them, the inflater of VerifyRaw
+// must accept them too, with the same result.
 func FuzzStrictGZ(f *testing.F) {
 	for _, data := range [][]byte{{1}, records(3000, 1), make([]byte, cab.BlockSize+1), random(cab.BlockSize+9, 1)} {
 		p, info := pack(f, containers[1], cab.Options{}, data, len(data))

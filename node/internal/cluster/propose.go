@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
@@ -55,6 +54,5 @@ func RequireRaised(fsm *raftfsm.FSM) error {
 	if fsm.Raised() {
 		return nil
 	}
-	return fmt.Errorf("requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`: %w",
-		raftfsm.MaxFeature, fsm.FeatureLevel(), catalog.ErrConflict)
+	return raftfsm.NotRaised(fsm.FeatureLevel())
 }

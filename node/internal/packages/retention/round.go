@@ -134,8 +134,9 @@ func (r *round) deletePackage(ctx context.Context, p *plan, e *entry) error {
 		return deletion.ErrOutdated
 	}
 	rule := r.settings.Retention[e.rule].String()
-	cmd := raftfsm.DeletePackage{Package: e.id, By: deletedBy, Reason: fmt.Sprintf("%s (rule %s)", e.why, rule), At: time.Now().UTC()}
-	cmd.Rules = r.settings.RetentionSum()
+	cmd := raftfsm.DeletePackage{
+		Package: e.id, By: deletedBy, Reason: fmt.Sprintf("%s (rule %s)", e.why, rule), At: time.Now().UTC(), Rules: r.settings.RetentionSum(),
+	}
 	if len(cmd.Reason) > catalog.MaxText {
 		cmd.Reason = fmt.Sprintf("%s (rule %d)", e.why, e.rule+1)
 	}

@@ -30,7 +30,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 		}
 		for _, e := range events {
 			switch e.Type {
-			case raftfsm.BlobHolders, raftfsm.BlobIdle, raftfsm.BlobRetired:
+			case raftfsm.BlobHolders, raftfsm.BlobIdle, raftfsm.BlobReused, raftfsm.BlobRetired:
 				n.repl.Notify(e.Digest)
 			case raftfsm.MembersChanged, raftfsm.SettingsChanged, raftfsm.LayoutChanged:
 				members = n.disconnectRemoved(members)

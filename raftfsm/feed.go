@@ -22,6 +22,7 @@ const (
 	PackagePinned    EventType = "package-pinned" // or unpinned
 	BlobHolders      EventType = "blob-holders"   // receipts came or copies went
 	BlobIdle         EventType = "blob-idle"      // the last reference went
+	BlobReused       EventType = "blob-reused"    // an idle blob has a reference again
 	BlobRetired      EventType = "blob-retired"   // copies may be unlinked
 	MembersChanged   EventType = "members"
 	SettingsChanged  EventType = "settings"

@@ -1,6 +1,7 @@
 package raftfsm_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -64,6 +65,23 @@ func TestFeed(t *testing.T) {
 	w.ok(raftfsm.SetDraining{Node: node1})
 	w.ok(raftfsm.PutSettings{Settings: catalog.DefaultSettings()})
 	expect(raftfsm.MembersChanged, raftfsm.SettingsChanged)
+}
+
+// Nodes don't repair idle blobs, so they must hear when a push refers to one again, although it uploads nothing.
+func TestFeedReportsReusedBlob(t *testing.T) {
+	w := newCluster(t)
+	w.upload(1, 1)
+	w.pass(15 * day)
+	w.sweep(10)
+	s := w.fsm.Subscribe()
+	defer s.Close()
+	for n, want := range []bool{true, false} {
+		w.ok(open(2 + n))
+		w.ok(raftfsm.AddFiles{Package: pkg(2 + n), Files: []raftfsm.FileEntry{listing("a.pdb", 1)}})
+		if got := types(t, s); slices.Contains(got, raftfsm.BlobReused) != want {
+			t.Errorf("events for reference %d = %v, want %s: %v", n+1, got, raftfsm.BlobReused, want)
+		}
+	}
 }
 
 // TestFeedOverflow never takes: Apply goes on, and the subscriber learns of it.

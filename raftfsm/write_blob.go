@@ -47,6 +47,9 @@ func (s *state) addReference(d catalog.Digest, size int64) (lacking bool) {
 		*r = *old
 		r.Refs++
 		r.IdleAt = 0
+		if old.Idle() { // its replicas were not repaired while it was idle
+			s.emitBlob(BlobReused, d)
+		}
 	}
 	if !s.legacy.lacksBlobTimes {
 		r.AddedAt = s.head.Clock

@@ -1,6 +1,10 @@
 package ci
 
-import "strings"
+import (
+	"strings"
+
+	"symkeep/internal/sys/numbering"
+)
 
 // Hints are what a CI system says about a job beyond its labels. They only decide whether the build can turn red.
 type Hints struct {
@@ -33,7 +37,7 @@ func DetectHints(getenv func(string) string) Hints {
 		if getenv(system.marker) == "" {
 			continue
 		}
-		h.Proposed = h.Proposed || isSet(getenv(system.change))
+		h.Proposed = h.Proposed || reportsChange(getenv, system.change)
 		if getenv(system.tag) == "" { // some systems report a tag as the branch too
 			h.Branch = getenv(system.branch)
 		}
@@ -42,6 +46,15 @@ func DetectHints(getenv func(string) string) Hints {
 		}
 	}
 	return h
+}
+
+// reportsChange reports whether a variable says that the job builds a proposed change. CircleCI also sets its variable in builds of a
+// main branch or a tag that some pull request refers to. It calls the branch of a fork pull/NUMBER, so a fork cannot pose as one.
+func reportsChange(getenv func(string) string, name string) bool {
+	if name == "CIRCLE_PULL_REQUEST" && (getenv("CIRCLE_TAG") != "" || numbering.IsMainBranch(getenv("CIRCLE_BRANCH"), numbering.Rank{})) {
+		return false
+	}
+	return isSet(getenv(name))
 }
 
 func isSet(value string) bool { return value != "" && !strings.EqualFold(value, "false") }

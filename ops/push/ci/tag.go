@@ -74,7 +74,7 @@ func IsPullRequest(getenv func(string) string) bool {
 		return unmerged || strings.HasPrefix(e.WorkflowRun.Event, "pull_request")
 	}
 	for _, name := range otherPullRequestVariables {
-		if isSet(getenv(name)) {
+		if reportsChange(getenv, name) {
 			return true
 		}
 	}

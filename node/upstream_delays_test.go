@@ -237,10 +237,14 @@ func (s *randomServer) check(ctx context.Context, v visit) {
 			v.file.path, v.status, v.delay, s.delay, s.outage, s.from.Sub(began), s.to.Sub(began), v.client, status, time.Since(began), want)
 	}
 	disturbed := began.Before(recovered) && !time.Now().Before(s.from)
+	longest := v.delay + time.Second
+	if v.status == http.StatusServiceUnavailable && v.delay <= 5*time.Second { // the node tries once more
+		longest += v.delay
+	}
 	switch {
 	case v.status != http.StatusOK && status == http.StatusOK:
 		fail("no file")
-	case !disturbed && time.Since(began) > v.delay+time.Second:
+	case !disturbed && time.Since(began) > longest:
 		fail("no longer wait than at the server")
 	case v.status != http.StatusOK || status == http.StatusOK:
 	case disturbed:

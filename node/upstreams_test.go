@@ -83,12 +83,13 @@ func (v *vendor) offer(path string, b []byte) {
 	v.handle(path, func(w http.ResponseWriter, _ *http.Request) { w.Write(b) })
 }
 
-// wantRequests checks how many requests had a text in their path.
+// wantRequests checks how many requests had a text in their path. It ignores the second spelling of a Breakpad file, in lower case.
 func (v *vendor) wantRequests(text string, want int) {
 	v.t.Helper()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if got := slices.DeleteFunc(slices.Clone(v.requests), func(p string) bool { return !strings.Contains(p, text) }); len(got) != want {
+	isIgnored := func(p string) bool { return !strings.Contains(p, text) || strings.HasSuffix(p, ".sym") && p == strings.ToLower(p) }
+	if got := slices.DeleteFunc(slices.Clone(v.requests), isIgnored); len(got) != want {
 		v.t.Errorf("upstream %s got %d requests for %s, want %d: %v", v.Name, len(got), text, want, got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"mime"
 	"net"
 	"net/http"
 	"net/netip"
@@ -39,6 +40,21 @@ func (e *OutageError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
 func (e *OutageError) Unwrap() error { return e.Err }
+
+// IsTransient reports whether the upstream is overloaded or restarting, or has broken a connection. The same request may then work a
+// moment later. Status 500 doesn't count, because some servers send it for every miss.
+func (e *OutageError) IsTransient() bool {
+	switch e.Status {
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable:
+		return true
+	}
+	return errors.Is(e.Err, io.ErrUnexpectedEOF) || errors.Is(e.Err, io.EOF) || isBrokenRead(e.Err)
+}
+
+func isBrokenRead(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "read" && !op.Timeout()
+}
 
 const (
 	// MaxRequests is the number of files that a node should request from one upstream at the same time.
@@ -80,8 +96,10 @@ func NewClient(u catalog.Upstream, env Environment) *Client {
 		env.Secret = func(name string) (string, error) { return "", fmt.Errorf("secret %q: this node has no secrets", name) }
 	}
 	c := &Client{upstream: u, env: env, layout: layout{lastHit: map[catalog.SymbolKind]form{}}}
+	// IIS renegotiates TLS 1.2 after the request if a site accepts client certificates.
+	tlsConfig := &tls.Config{RootCAs: authorities(u.Authority), Renegotiation: tls.RenegotiateFreelyAsClient}
 	c.transport = &http.Transport{
-		Proxy: c.proxy, DialContext: c.dial, TLSClientConfig: &tls.Config{RootCAs: authorities(u.Authority)}, TLSHandshakeTimeout: time.Minute,
+		Proxy: c.proxy, DialContext: c.dial, TLSClientConfig: tlsConfig, TLSHandshakeTimeout: time.Minute,
 		MaxIdleConns: 2 * MaxRequests, MaxIdleConnsPerHost: MaxRequests, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
 		DisableCompression: true, // the child process unpacks files, and recognizes compression by content
 	}
@@ -278,11 +296,21 @@ func (c *Client) advice(resp *http.Response, checksum string) string {
 	case http.StatusNonAuthoritativeInfo: // Source: dotnet/diagnostics#1320
 		return ", which suggests a login page: check the upstream's secret (for Azure DevOps, use the form :TOKEN)"
 	case http.StatusForbidden:
-		return ": check the upstream's secret, or add it with --forbidden-is-miss if it is a public bucket" + flag
+		if isFromBucket(resp) {
+			return ": check the upstream's secret, or add it with --forbidden-is-miss if it is a public bucket" + flag
+		}
+		return fmt.Sprintf(": check the upstream's secret, and whether the server accepts this node's address and its user agent %q", c.env.UserAgent) + flag
 	case http.StatusProxyAuthRequired:
 		return ": check the proxy secret"
 	}
 	return text
+}
+
+// isFromBucket reports whether an error response looks like that of an object store. S3, Google Cloud Storage and Azure describe errors
+// in XML, and a CDN passes that on. Web servers and firewalls send HTML or plain text.
+func isFromBucket(resp *http.Response) bool {
+	mediaType, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
+	return mediaType == "application/xml" || mediaType == "text/xml" || resp.Header.Get("X-Amz-Request-Id") != ""
 }
 
 // wantsWindowsLogin reports whether a server offers Kerberos or NTLM, and no scheme that works with a secret.

@@ -70,11 +70,14 @@ func (l *layout) places(u catalog.Upstream, k symid.Key) (all []place) {
 		return l.ownPlaces(u, k)
 	}
 	paths := Paths(u.Protocol, k)
-	if len(paths) == 0 || u.Protocol != catalog.ProtocolSymSrv || k.Kind == symid.KindBreakpad || u.IsPreset() { // the layout is known
+	if len(paths) == 0 || u.Protocol == catalog.ProtocolDebuginfod || u.IsPreset() { // the layout is known
 		return placesIn("", paths, form{})
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if k.Kind == symid.KindBreakpad {
+		return l.breakpadPlaces(paths)
+	}
 	folders := []string{""}
 	if l.twoTiers {
 		folders = tierFolders(paths[0])
@@ -96,6 +99,16 @@ func (l *layout) places(u catalog.Upstream, k symid.Key) (all []place) {
 	return all
 }
 
+// breakpadPlaces returns the places for the paths of a Breakpad file, which has no tiers. It adds the paths in lower case until the
+// store has served another spelling. The caller has locked l.mu.
+func (l *layout) breakpadPlaces(paths []string) []place {
+	usual := placesIn("", paths, form{})
+	if last, hasHit := l.lastHit[catalog.SymbolBreakpad]; hasHit && last == (form{}) {
+		return usual
+	}
+	return append(usual, placesIn("", inLowerCase(paths), form{spelling: 1})...)
+}
+
 // placesIn returns the places for a result of Paths.
 func placesIn(folder string, paths []string, f form) (all []place) {
 	for i, p := range paths {
@@ -108,6 +121,7 @@ func placesIn(folder string, paths []string, f form) (all []place) {
 // equal. Only stores for SymSrv have packed files. Sources: emgarten/Sleet#102, and dotnet/symstore, SSQP_Key_Conventions.md.
 func spellings(k symid.Key) [][]string {
 	all := [][]string{Paths(catalog.ProtocolSymSrv, k)}
+	all = append(all, inLowerCase(all[0]))
 	if !isSymStoreKey(k) {
 		return all
 	}
@@ -119,6 +133,15 @@ func spellings(k symid.Key) [][]string {
 		all = append(all, storePaths(k.Name, id)[:1], storePaths(symid.Lower(k.Name), id)[:1])
 	}
 	return all
+}
+
+// inLowerCase returns escaped paths as they are in a bucket whose paths are all in lower case.
+func inLowerCase(escaped []string) (lower []string) {
+	for _, p := range escaped {
+		p, _ = url.PathUnescape(p) // escape has made it
+		lower = append(lower, escape(symid.Lower(p)))
+	}
+	return lower
 }
 
 // tierFolders returns the folders in which a store with two tiers may have an escaped path. The first is the root, because some tools

@@ -94,14 +94,39 @@ func TestStoreForms(t *testing.T) {
 	}
 }
 
+// TestLowerCaseBucket requests names as a program has them from a bucket whose paths are all in lower case.
+func TestLowerCaseBucket(t *testing.T) {
+	for _, path := range []string{
+		"MyGame.pdb/" + guid + "A/MyGame.pdb", "MyGame.pdb/" + guid + "A/MyGame.pd_", "engine.pdb/" + guid + "1/engine.pd_",
+		"MyGame.exe/5F3A1B2Ca000/MyGame.exe", "Üb+.pdb/" + guid + "FFFFFFFF/Üb+.pdb", "MyGame.pdb/" + guid + "A/MyGame.sym",
+		"libGame.so/elf-buildid-" + buildID + "/libGame.so",
+	} {
+		synctest.Test(t, func(t *testing.T) { newBucket(t, strings.ToLower(path)).want(t, path, "file", 2) })
+	}
+}
+
+// TestForbidden recommends --forbidden-is-miss only for a bucket, because it would hide that a server refuses every request.
+func TestForbidden(t *testing.T) {
+	for contentType, want := range map[string]string{"application/xml; charset=UTF-8": "--forbidden-is-miss", "text/html": `user agent "symkeep/1"`} {
+		s := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", contentType)
+			w.WriteHeader(http.StatusForbidden)
+		})
+		got, _ := get(t, catalog.Upstream{URL: s.URL}, upstream.Environment{UserAgent: "symkeep/1"}, pdbPath, "")
+		if !strings.Contains(got, want) || strings.Contains(got, "user agent") == strings.Contains(got, "bucket") {
+			t.Errorf("Get with a 403 of type %s = %q, want only the advice %q", contentType, got, want)
+		}
+	}
+}
+
 func TestMixedStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		native, portable := "Lib.pdb/"+guid+"1/Lib.pdb", "Lib.pdb/"+guid+"ffffffff/Lib.pdb"
 		outside, miss := "..a.pdb/"+guid+"1/..a.pdb", upstream.ErrMiss.Error()
 		b := newBucket(t, "li/"+native, "a/"+pdbPath, "../"+outside, "lib.pdb/"+strings.ToLower(guid)+"FFFFFFFF/lib.pdb")
 		b.files.Store("index2.txt", "<html>Not found</html>")
-		if first, second := b.want(t, native, miss, 2), b.want(t, native, miss, 2); first != 5 || second != 4 {
-			t.Errorf("two misses need %d and %d requests, want 5 and 4", first, second)
+		if first, second := b.want(t, native, miss, 2), b.want(t, native, miss, 2); first != 7 || second != 6 {
+			t.Errorf("two misses need %d and %d requests, want 7 and 6", first, second)
 		}
 		b.want(t, portable, "file", 2)
 

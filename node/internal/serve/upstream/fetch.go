@@ -19,6 +19,9 @@ const (
 	firstMissTime = 5 * time.Minute // doubles with each further miss; a file may appear days after its program
 	maxMissTime   = 4 * time.Hour
 	holdPerMiB    = time.Second // until a refused file is downloaded again
+
+	minRetryPause = 500 * time.Millisecond
+	maxRetryPause = 5 * time.Second // if the upstream asks for more, debuggers don't wait
 )
 
 // An attempt is a running request for one file to one upstream.
@@ -120,7 +123,29 @@ func acquire(ctx context.Context, slots chan struct{}) (release func(), err erro
 	}
 }
 
-// download writes the answer of the upstream to a new file in a new directory.
+// downloadWithRetry is download, with a second try after a transient failure of an upstream that otherwise works. Debuggers cache the
+// 404 that they would get instead.
+func (s *Service) downloadWithRetry(a *attempt, path string) (size int64, err error) {
+	size, err = s.download(a, path)
+	outage, failed := errors.AsType[*upstream.OutageError](err)
+	if !failed || !outage.IsTransient() || outage.RetryAfter > maxRetryPause {
+		return size, err
+	}
+	health, _ := a.server.monitor.State()
+	hasWaitedLong := outage.Status != 0 && time.Since(a.started) > maxRetryPause
+	if health == upstream.HealthDown || hasWaitedLong {
+		return size, err
+	}
+	s.mu.Lock()
+	a.download = nil
+	s.mu.Unlock()
+	if !sleep.For(a.server.ctx, max(outage.RetryAfter, minRetryPause)) {
+		return size, err
+	}
+	return s.download(a, path)
+}
+
+// download writes the answer of the upstream to a file, and creates its directory.
 func (s *Service) download(a *attempt, path string) (size int64, err error) {
 	srv := a.server
 	release, err := acquire(srv.ctx, srv.slots)

@@ -27,7 +27,7 @@ func (s *Service) fetch(a *attempt) (size int64, err error) {
 	dir := filepath.Join(s.cfg.Store.Dir(), "tmp", "upstream-"+rand.Text())
 	defer os.RemoveAll(dir)
 	job := child.Fetched{Key: a.search.key, Path: filepath.Join(dir, "answer"), Packed: filepath.Join(dir, "packed")}
-	if job.Size, err = s.download(a, job.Path); err != nil {
+	if job.Size, err = s.downloadWithRetry(a, job.Path); err != nil {
 		return job.Size, err
 	}
 	release, err := acquire(a.server.ctx, s.childSlots(job.Size))
@@ -88,7 +88,7 @@ func (s *Service) save(r io.Reader, announced int64, path string) (size int64, e
 		return 0, err
 	}
 	free()
-	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return 0, err
 	}
 	f, err := os.Create(path)

@@ -60,8 +60,8 @@ func testAliases(t *testing.T, level int, renamed []content) {
 		packages := map[string]catalog.PackageID{}
 		for i, file := range [][3]string{
 			{"game", "plugin.dll", "Moonshot"}, {"game", "Game.exe", "WindowsPlayer_Master_mono_x64"}, {"game", "steam.dll", "steam_release"},
-			{"game", "vcruntime140.dll", "vcruntime140.amd64"}, {"game", "crt.dll", "ucrtbase"}, {"game", "Tool.exe", "apphost"},
-			{"system", "ntoskrnl.exe", "ntkrnlmp"}, {"tool", "mine.dll", "shared"}, {"game", "theirs.dll", "shared"},
+			{"game", "vcruntime120.dll", "vcruntime120.amd64"}, {"game", "crt.dll", "msvcr120"}, {"game", "Tool.exe", "apphost"},
+			{"system", "hal.exe", "halmacpi"}, {"tool", "mine.dll", "shared"}, {"game", "theirs.dll", "shared"},
 		} {
 			record := symfiletest.CodeView{GUID: symid.GUID{1, byte(i)}, Age: 1, Path: `C:\build\` + file[2] + ".pdb"}
 			image := symfiletest.PE{Timestamp: uint32(i + 1), Records: []symfiletest.CodeView{record}}
@@ -87,7 +87,7 @@ func testAliases(t *testing.T, level int, renamed []content) {
 			}
 		}
 		wantSent(open, false, "moonshot", "libsoname", "linked", "Installed", "steam_release", "shared", "WindowsPlayer_Master_mono_x64")
-		wantSent(open, true, "vcruntime140.amd64", "ucrtbase", "apphost", "ntkrnlmp")
+		wantSent(open, true, "vcruntime120.amd64", "msvcr120", "apphost", "halmacpi")
 		wantSent(unity, true, "WindowsPlayer_Master_mono_x64")
 
 		if _, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "theirs.dll"}}); err != nil {
@@ -96,11 +96,11 @@ func testAliases(t *testing.T, level int, renamed []content) {
 		wantSent(open, true, "steam_release")
 		wantSent(open, false, "shared")
 
-		for _, name := range []string{"plugin.dll", "vcruntime140.dll", "crt.dll", "Tool.exe", "mine.dll"} {
+		for _, name := range []string{"plugin.dll", "vcruntime120.dll", "crt.dll", "Tool.exe", "mine.dll"} {
 			open.propose(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
 		}
 		open.propose(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
 		wantSent(open, false, "moonshot", "shared")
-		wantSent(open, true, "vcruntime140.amd64", "ucrtbase", "apphost")
+		wantSent(open, true, "vcruntime120.amd64", "msvcr120", "apphost")
 	})
 }

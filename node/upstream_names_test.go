@@ -10,6 +10,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/symid"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -25,8 +27,8 @@ func TestNamesOfBinaries(t *testing.T) {
 		n := nodes[0]
 		packages := map[string]catalog.PackageID{}
 		for _, file := range [][2]string{
-			{"game", "plugin.dll"}, {"game", "vcruntime140.dll"}, {"game", "coreclr.dll"}, {"game", "UnityPlayer.dll"}, {"game", "steam.dll"},
-			{"game", "shared.dll"}, {"tool", "shared.dll"}, {"game", "copied.dll"}, {"system", "copied.dll"}, {"system", "ntdll.dll"},
+			{"game", "plugin.dll"}, {"game", "vcruntime120.dll"}, {"game", "coreclr.dll"}, {"game", "UnityPlayer.dll"}, {"game", "steam.dll"},
+			{"game", "shared.dll"}, {"tool", "shared.dll"}, {"game", "copied.dll"}, {"system", "copied.dll"}, {"system", "wldap32.dll"},
 		} {
 			p, _ := n.pushWith(nil, file[0], file[1], content{file[1], image})
 			packages[file[1]] = p.ID
@@ -48,7 +50,7 @@ func TestNamesOfBinaries(t *testing.T) {
 			}
 		}
 		wantSent(open, false, "Plugin", "UnityPlayer", "steam", "shared", "copied")
-		wantSent(open, true, "vcruntime140", "coreclr", "ntdll", "unknown")
+		wantSent(open, true, "vcruntime120", "coreclr", "wldap32", "unknown")
 		wantSent(unity, true, "UnityPlayer")
 
 		if _, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "shared.dll"}}); err != nil {
@@ -58,7 +60,7 @@ func TestNamesOfBinaries(t *testing.T) {
 		wantSent(open, false, "shared")
 
 		open.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
-		for _, name := range []string{"plugin.dll", "coreclr.dll", "ntdll.dll"} {
+		for _, name := range []string{"plugin.dll", "coreclr.dll", "wldap32.dll"} {
 			open.propose(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
 		}
 		open.propose(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
@@ -66,7 +68,54 @@ func TestNamesOfBinaries(t *testing.T) {
 			t.Fatalf("HasName after the purge = %t, %v", found, err)
 		}
 		wantSent(open, false, "plugin")
-		wantSent(open, true, "coreclr", "ntdll", "steam")
+		wantSent(open, true, "coreclr", "wldap32", "steam")
+	})
+}
+
+// TestPublicNames pushes vendors' PDBs before the raise, as an import of their cache does, and then declares some names public.
+func TestPublicNames(t *testing.T) {
+	pdb := symfiletest.PDB{GUID: symid.GUID{1}, Age: 1}.Bytes()
+	memnet.Simulate(t, func(t *testing.T) {
+		nodes := startClusterAt(t, 1, raftfsm.PreviousFeature)
+		n := nodes[0]
+		for _, stem := range []string{"ntdll", "ntdll-acme", "NvOglv64", "nvoglv64.acme", "winspool", "blocked"} {
+			n.pushWith(nil, "share", stem, content{stem + ".pdb", pdb})
+		}
+		v, remove := addVendor(t, nodes, catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Never: []string{"blocked"}})
+		defer remove()
+		step := 0 // misses are cached, so each step requests other builds
+		wantSent := func(sent bool, names ...string) {
+			t.Helper()
+			step++
+			for _, name := range names {
+				folder := fmt.Sprintf("/%s/5F3A1B2C%x000", name, step)
+				n.misses(folder + "/" + name)
+				if got := v.wasAskedFor(folder); got != sent {
+					t.Errorf("the upstream was asked for %s: %t, want %t", folder, got, sent)
+				}
+			}
+		}
+		change := func(r api.PublicNamesRequest, want error) {
+			t.Helper()
+			if _, err := n.c.ChangePublicNames(t.Context(), r); !errors.Is(err, want) {
+				t.Fatalf("ChangePublicNames(%+v) = %v, want %v", r, err, want)
+			}
+		}
+		vendors := api.PublicNamesRequest{Add: []string{"NVOGLV64.pdb", "winspool", "blocked"}}
+		change(vendors, catalog.ErrConflict)
+		wantSent(true, "NTDLL.dll")
+		wantSent(false, "ntdll-acme.dll", "nvoglv64.dll", "winspool.drv")
+
+		v.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
+		change(api.PublicNamesRequest{Add: []string{"n*"}}, catalog.ErrInvalid)
+		change(vendors, nil)
+		wantSent(true, "nvoglv64.dll", "winspool.drv")
+		wantSent(false, "ntdll-acme.dll", "nvoglv64.acme", "nvoglv64.acme.dll", "blocked.dll")
+
+		change(api.PublicNamesRequest{Remove: []string{"nvoglv46"}}, catalog.ErrNotFound)
+		change(api.PublicNamesRequest{Remove: []string{"nvoglv64.dll"}}, nil)
+		wantSent(false, "nvoglv64.dll")
+		wantSent(true, "winspool.drv")
 	})
 }
 

@@ -164,7 +164,7 @@ func testCachedPrivateName(t *testing.T, nodes []*testNode) {
 	if after := advice(otherTeam); after != before {
 		t.Errorf("the push of another product changed %q to %q", before, after)
 	}
-	if got := advice(catalog.Scope{}); !strings.Contains(got, "vendor "+v.URL+" --own --replace") || !strings.Contains(got, "--only lib5.so") {
+	if got := advice(catalog.Scope{}); !strings.Contains(got, "vendor "+v.URL+" --own --replace") || !strings.Contains(got, "symkeep upstream public lib5.so") {
 		t.Errorf("find = %q, want the commands that release the name", got)
 	}
 	if got, err := nodes[0].c.Find(t.Context(), api.FindQuery{Q: old.lookup()}); err != nil || !strings.Contains(got.Remedy, "--own") {

@@ -48,6 +48,20 @@ func (s *state) putUpstreams(all []catalog.Upstream) {
 	s.emit(Event{Type: SettingsChanged})
 }
 
+func (c ChangePublicNames) apply(s *state) (any, error) {
+	names := s.head.PublicNames.Without(c.Remove).With(c.Add)
+	if len(names) > catalog.MaxPublicNames {
+		return nil, fmt.Errorf("there would be %d public names, but the limit is %d: %w", len(names), catalog.MaxPublicNames, catalog.ErrConflict)
+	}
+	if len(c.Remove) > 0 { // a restore must not make them public again
+		s.backUpSoon()
+	}
+	s.head.PublicNames = names
+	s.put(schema.BucketMeta, schema.KeyPublicNames, schema.MustJSON(names))
+	s.emit(Event{Type: SettingsChanged})
+	return nil, nil
+}
+
 // markPrivate records the private names of a file.
 func (s *state) markPrivate(f *schema.FileRow) {
 	if s.legacy.lacksPrivateNames {

@@ -169,6 +169,7 @@ func TestCommandGolden(t *testing.T) {
 		"-level19":           {sampleMarkShare},
 		"-level19-builds":    samplesBuildRecords,
 		"-level20":           {sampleUpdateOwner},
+		"-level20-upstreams": {raftfsm.ChangePublicNames{Add: []string{"nvoglv64"}, Remove: []string{"app"}}},
 		"-level20-releases":  samplesInheritance,
 	} {
 		for _, c := range commands {

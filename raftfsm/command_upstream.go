@@ -15,3 +15,12 @@ func (c AddUpstream) needsRaise() bool { return c.Upstream.AllowAnonymous }
 type RemoveUpstream struct {
 	Name string `json:"name"`
 }
+
+// ChangePublicNames removes stems from the catalog.PublicNames, and then adds others. It is refused with ErrConflict if the list would be
+// too long.
+type ChangePublicNames struct {
+	Add    []string `json:"add,omitempty"`
+	Remove []string `json:"remove,omitempty"`
+}
+
+func (ChangePublicNames) needsRaise() bool { return true }

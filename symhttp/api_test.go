@@ -144,6 +144,9 @@ func TestCalls(t *testing.T) {
 			return c.AddUpstream(ctx, api.AddUpstreamRequest{Upstream: catalog.Upstream{Name: "microsoft", Never: []string{"acme*"}}, Replace: true})
 		}},
 		{"remove upstream unity", func() (any, error) { return c.RemoveUpstream(ctx, api.RemoveUpstreamRequest{Name: "unity"}) }},
+		{"public names [a] [b]", func() (any, error) {
+			return c.ChangePublicNames(ctx, api.PublicNamesRequest{Add: []string{"a"}, Remove: []string{"b"}})
+		}},
 		{"test upstream unity", func() (any, error) { return c.TestUpstreams(ctx, api.TestUpstreamsRequest{Name: "unity"}) }},
 		{"notify rules", func() (any, error) { return c.NotifyRules(ctx) }},
 		{"set notify rule app [author]", func() (any, error) {

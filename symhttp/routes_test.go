@@ -85,6 +85,7 @@ POST /api/v1/cluster/notify/retry         operator  body
 POST /api/v1/cluster/notify/test          operator  body
 GET  /api/v1/cluster/upstreams            operator  refusal
 POST /api/v1/cluster/upstreams            operator  request
+POST /api/v1/cluster/upstreams/public     operator  request
 POST /api/v1/cluster/upstreams/remove     operator  body
 POST /api/v1/cluster/upstreams/test       operator  body
 GET  /api/v1/cluster/access               reader    refusal

@@ -615,6 +615,10 @@ func (w *world) RemoveUpstream(_ context.Context, r api.RemoveUpstreamRequest) (
 	return api.Upstreams{}, w.called("remove upstream %s", r.Name)
 }
 
+func (w *world) ChangePublicNames(_ context.Context, r api.PublicNamesRequest) (api.Upstreams, error) {
+	return api.Upstreams{}, w.called("public names %v %v", r.Add, r.Remove)
+}
+
 func (w *world) TestUpstreams(_ context.Context, r api.TestUpstreamsRequest) (api.UpstreamTests, error) {
 	return api.UpstreamTests{}, w.called("test upstream %s", r.Name)
 }

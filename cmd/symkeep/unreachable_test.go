@@ -71,6 +71,7 @@ var requiredArguments = map[string]string{
 	"token create":            "--role reader ann",
 	"token revoke":            "ann",
 	"upstream add":            "microsoft",
+	"upstream public":         "nvoglv64",
 	"upstream remove":         "microsoft",
 	"upstream test":           "microsoft",
 }

@@ -13,6 +13,9 @@ type Upstreams struct {
 	Upstreams []catalog.Upstream `json:"upstreams"` // oldest first
 	States    []upstream.State   `json:"states"`    // in the same order
 
+	// PublicNames are sent to upstreams even if files with these names were pushed. They are in lower case, without extensions such as .pdb.
+	PublicNames catalog.PublicNames `json:"public_names,omitempty"`
+
 	// CollectingNames says that the leader still collects the private names of a large catalog. Until then, every name is private.
 	CollectingNames bool `json:"collecting_names,omitempty"`
 }
@@ -27,6 +30,12 @@ type AddUpstreamRequest struct {
 // RemoveUpstreamRequest is the body of POST /api/v1/cluster/upstreams/remove.
 type RemoveUpstreamRequest struct {
 	Name string `json:"name"`
+}
+
+// PublicNamesRequest is the body of POST /api/v1/cluster/upstreams/public. It needs feature level 20.
+type PublicNamesRequest struct {
+	Add    []string `json:"add,omitempty"`    // file names of vendors, without wildcards
+	Remove []string `json:"remove,omitempty"` // names that must be in the list
 }
 
 // TestUpstreamsRequest is the body of POST /api/v1/cluster/upstreams/test.
@@ -67,6 +76,11 @@ func (c *Client) AddUpstream(ctx context.Context, r AddUpstreamRequest) (Upstrea
 // RemoveUpstream removes an upstream, and returns the new list.
 func (c *Client) RemoveUpstream(ctx context.Context, r RemoveUpstreamRequest) (Upstreams, error) {
 	return post[Upstreams](ctx, c, "/api/v1/cluster/upstreams/remove", r)
+}
+
+// ChangePublicNames changes which pushed names upstreams may receive, and returns the new list.
+func (c *Client) ChangePublicNames(ctx context.Context, r PublicNamesRequest) (Upstreams, error) {
+	return post[Upstreams](ctx, c, "/api/v1/cluster/upstreams/public", r)
 }
 
 // TestUpstreams has every running node send a request to upstreams.

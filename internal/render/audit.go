@@ -60,6 +60,7 @@ var phrases = map[string]phrase{
 	"POST /api/v1/cluster/notify/test":            {"send", "sent", "a test notification", ""},
 	"POST /api/v1/cluster/upstreams":              {"add", "added", "an upstream", ""},
 	"POST /api/v1/cluster/upstreams/remove":       {"remove", "removed", "the upstream", "name"},
+	"POST /api/v1/cluster/upstreams/public":       {"change", "changed", "the public names", ""},
 	"POST /api/v1/cluster/upstreams/test":         {"test", "tested", "upstreams", ""},
 	"POST /api/v1/cluster/alarms/clear":           {"clear", "cleared", "alarms", ""},
 	"POST /api/v1/cluster/maintenance":            {"change", "changed", "maintenance mode for node", "node"},

@@ -13,7 +13,7 @@ import (
 // Command is `symkeep upstream`.
 func Command(env ops.Env) *cobra.Command {
 	c := ops.Group("upstream", "proxy and cache other symbol servers",
-		addCommand(env), listCommand(env), testCommand(env), removeCommand(env))
+		addCommand(env), listCommand(env), testCommand(env), publicCommand(env), removeCommand(env))
 	c.Long = "Serve Windows, Linux and third-party symbols from the same address as your own. When a requested\n" +
 		"file is not in any package, the cluster downloads it from an upstream symbol server, verifies it\n" +
 		"and caches it. No upstreams are configured by default."

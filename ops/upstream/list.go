@@ -68,6 +68,10 @@ func writeList(w io.Writer, list api.Upstreams) error {
 			render.Wrap(w, "", problem)
 		}
 	}
+	if count := len(list.PublicNames); count > 0 {
+		fmt.Fprintln(w)
+		render.Wrap(w, "", "upstreams also receive "+render.Count(count, "public name")+": see `symkeep upstream public`")
+	}
 	if list.CollectingNames {
 		return render.Wrap(w, "note: ", "the cluster is still indexing private file names, and treats every name as private until it finishes")
 	}

@@ -49,7 +49,8 @@ var (
 	KeyConfiguration = []byte("configuration")
 	KeyLayouts       = []byte("layouts")
 	KeyAlarms        = []byte("alarms")
-	KeyUpstreams     = []byte("upstreams") // feature level 9
+	KeyUpstreams     = []byte("upstreams")    // feature level 9
+	KeyPublicNames   = []byte("public_names") // feature level 20
 )
 
 // ErrDamaged is wrapped by errors about a catalog file whose content cannot be the result of commands.

@@ -66,7 +66,8 @@ type Head struct {
 	Kept   []catalog.Layout `json:"-"` // newest first; their nodes are shared and never changed
 	Alarms []catalog.Alarm  `json:"-"` // oldest first; stored in their own row
 
-	Upstreams []catalog.Upstream `json:"-"` // stored in their own row; the list is shared and never changed
+	Upstreams   []catalog.Upstream  `json:"-"` // stored in their own row; the list is shared and never changed
+	PublicNames catalog.PublicNames `json:"-"` // likewise
 }
 
 // A Member is a row of the member table. No is a short number that rows of blobs use instead of the node id.
@@ -139,13 +140,13 @@ type LayoutsRow struct {
 	Kept    []catalog.Layout `json:"kept,omitempty"`
 }
 
-// LoadLists reads the rows of layouts, alarms and upstreams, which may not exist.
+// LoadLists reads the rows of layouts, alarms, upstreams and public names, which may not exist.
 func (h *Head) LoadLists(tx *bolt.Tx) error {
 	var row LayoutsRow
 	for _, r := range []struct {
 		key  []byte
 		into any
-	}{{KeyLayouts, &row}, {KeyAlarms, &h.Alarms}, {KeyUpstreams, &h.Upstreams}} {
+	}{{KeyLayouts, &row}, {KeyAlarms, &h.Alarms}, {KeyUpstreams, &h.Upstreams}, {KeyPublicNames, &h.PublicNames}} {
 		if v := tx.Bucket(BucketMeta).Get(r.key); v != nil {
 			if err := json.Unmarshal(v, r.into); err != nil {
 				return fmt.Errorf("row %s: %w", r.key, err)

@@ -33,9 +33,10 @@ type FileRef struct {
 // maxFilesOfName bounds the files with one name that BinariesNamed returns for a package.
 const maxFilesOfName = 32
 
-// BinariesNamed returns the binaries that have the same stem as a file name, such as app.exe for app.pdb. It ignores the scope.
+// BinariesNamed returns the binaries that have the same stem as a file name, such as app.exe for app.pdb. It ignores the scope,
+// and finds nothing for the PublicNames.
 func (views Views) BinariesNamed(name string) (found NamedBinaries, err error) {
-	stems := requestedStems(name)
+	stems := views.undeclaredStems(name)
 	err = views.read(func(raw *bolt.Tx) error {
 		tx := scopedTx{Tx: raw}.withSeeker()
 		if marks := tx.Bucket(schema.BucketPrivate); marks != nil {

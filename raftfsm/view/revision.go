@@ -3,6 +3,7 @@ package view
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm/schema"
@@ -18,7 +19,7 @@ func (views Views) Revision(section catalog.Section) (catalog.Revision, error) {
 	return catalog.Revision(fmt.Sprintf("%s.%x", section, sum[:8])), nil
 }
 
-// sectionContents returns the settings of a section as JSON. It omits what the cluster records by itself.
+// sectionContents returns the settings of a section as text. It omits what the cluster records by itself.
 func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 	head := views.head()
 	all := head.Settings
@@ -44,7 +45,8 @@ func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 		bucket.Versioned = false
 		return schema.MustJSON(bucket), nil
 	case catalog.SectionUpstreams:
-		return schema.MustJSON(append([]catalog.Upstream{}, head.Upstreams...)), nil
+		contents := schema.MustJSON(append([]catalog.Upstream{}, head.Upstreams...))
+		return append(contents, strings.Join(head.PublicNames, "/")...), nil
 	case catalog.SectionTrust:
 		rules, err := views.JobRules()
 		return schema.MustJSON(rules), err

@@ -12,8 +12,12 @@ import (
 )
 
 // PrivacyOf says which third-party servers may see a file name. The name of every pushed binary is private, unless the binary needs no
-// debug information. If the catalog cannot tell, the name is private, because a name that was sent cannot be taken back.
+// debug information, or the name is known to be a vendor's. If the catalog cannot tell, the name is private, because a name that was sent
+// cannot be taken back.
 func (e *Explainer) PrivacyOf(name string) catalog.Privacy {
+	if runtimes.IsWindowsName(name) {
+		return catalog.NamePublic
+	}
 	if e.fsm.IsPrivate(name) {
 		return catalog.NamePrivate
 	}

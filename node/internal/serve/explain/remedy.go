@@ -72,21 +72,21 @@ func (q *question) privateNameAdvice(f *finder) string {
 		u = skipped[custom] // more likely than a public server to have a private file
 	}
 	server := "URL"
-	if f.operator || u.IsPreset() { // only operators see the settings of upstreams
+	if f.operator { // only operators see the settings of upstreams
 		server = commandWord(u.URL, "URL")
 	}
 	if u.Protocol != catalog.ProtocolSymSrv {
 		server += " --protocol " + string(u.Protocol)
 	}
-	text := ""
-	if !u.IsPreset() {
-		text = fmt.Sprintf("if %s is your own server, run `symkeep upstream add %[1]s %s --own --replace`; ", u.Name, server)
+	vendor := fmt.Sprintf("if the file comes from the vendor behind %s, allow requests for it with `symkeep upstream public %s`", u.Name, commandWord(k.Name, "NAME"))
+	if u.IsPreset() {
+		return vendor
 	}
-	text += fmt.Sprintf("if the file comes from the vendor behind %s, allow requests for it with `symkeep upstream add %[1]s-names %s --only %s`", u.Name, server, commandWord(k.Name, "NAME"))
-	if !u.IsPreset() && len(u.Details()) > 0 {
-		text += "; also pass the other flags of " + u.Name + ", which `symkeep upstream list` shows"
+	own := fmt.Sprintf("if %s is your own server, run `symkeep upstream add %[1]s %s --own --replace`", u.Name, server)
+	if len(u.Details()) > 0 {
+		own += " with its other flags, which `symkeep upstream list` shows"
 	}
-	return text
+	return own + "; " + vendor
 }
 
 var plainWord = lazyre.New(`^[0-9A-Za-z_][0-9A-Za-z_.:/+@~-]*$`)

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/raftfsm"
@@ -31,7 +33,10 @@ func (s Settings) ListUpstreams(ctx context.Context) (api.Upstreams, error) {
 	if err := s.Leader.Joined(); err != nil {
 		return api.Upstreams{}, err
 	}
-	return api.Upstreams{Upstreams: append([]catalog.Upstream{}, s.cfg.Catalog.Upstreams()...), States: s.States(ctx), CollectingNames: !s.cfg.Catalog.PrivateNamesKnown()}, nil
+	return api.Upstreams{
+		Upstreams: append([]catalog.Upstream{}, s.cfg.Catalog.Upstreams()...), States: s.States(ctx),
+		PublicNames: s.cfg.Catalog.PublicNames(), CollectingNames: !s.cfg.Catalog.PrivateNamesKnown(),
+	}, nil
 }
 
 // AddUpstream completes the upstream and stores it. It does not contact the server.
@@ -78,13 +83,35 @@ func (s Settings) RemoveUpstream(ctx context.Context, r api.RemoveUpstreamReques
 	return s.ListUpstreams(ctx)
 }
 
+// ChangePublicNames changes which pushed names upstreams may receive.
+func (s Settings) ChangePublicNames(ctx context.Context, r api.PublicNamesRequest) (api.Upstreams, error) {
+	add, addErr := catalog.ParsePublicNames(r.Add)
+	remove, removeErr := catalog.ParsePublicNames(r.Remove)
+	if err := cmp.Or(addErr, removeErr); err != nil {
+		return api.Upstreams{}, err
+	}
+	if err := s.change(ctx, raftfsm.ChangePublicNames{Add: add, Remove: remove}); err != nil {
+		return api.Upstreams{}, err
+	}
+	audit.Describe(ctx, "made %s public, and %s private again", describeNames(add), describeNames(remove))
+	return s.ListUpstreams(ctx)
+}
+
+// describeNames counts names for the audit log, and quotes the first ones.
+func describeNames(names []string) string {
+	if len(names) == 0 {
+		return "no name"
+	}
+	return fmt.Sprintf("%s (%.300s)", render.Count(len(names), "name"), strings.Join(names, ", "))
+}
+
 // change returns when every node obeys the new list, so that no node sends a name that the operator has just blocked.
 func (s Settings) change(ctx context.Context, c raftfsm.Command) error {
 	if err := s.Leader.Joined(); err != nil {
 		return err
 	}
 	result, err := cluster.ChangeSettings(ctx, s.Leader, s.cfg.Catalog, catalog.SectionUpstreams, func() (raftfsm.Command, error) {
-		return c, s.checkLevel(c)
+		return c, s.check(c)
 	})
 	if err == nil {
 		s.AwaitVisible(ctx, result.Index)
@@ -92,9 +119,17 @@ func (s Settings) change(ctx context.Context, c raftfsm.Command) error {
 	return err
 }
 
-func (s Settings) checkLevel(c raftfsm.Command) error {
+// check refuses a command that needs a higher feature level, or that removes a public name which is misspelled.
+func (s Settings) check(c raftfsm.Command) error {
+	feature := "--allow-anonymous"
+	if change, ok := c.(raftfsm.ChangePublicNames); ok {
+		feature = "changing the public names"
+		if unknown := catalog.PublicNames(change.Remove).Without(s.cfg.Catalog.PublicNames()); len(unknown) > 0 {
+			return fmt.Errorf("%q is not a public name; see `symkeep upstream public`: %w", unknown[0], catalog.ErrNotFound)
+		}
+	}
 	if err := raftfsm.CheckAppend(c, s.cfg.Catalog.FeatureLevel()); err != nil {
-		return fmt.Errorf("--allow-anonymous %w", err)
+		return fmt.Errorf("%s %w", feature, err)
 	}
 	return nil
 }

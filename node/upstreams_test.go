@@ -88,7 +88,9 @@ func (v *vendor) wantRequests(text string, want int) {
 	v.t.Helper()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	isIgnored := func(p string) bool { return !strings.Contains(p, text) || strings.HasSuffix(p, ".sym") && p == strings.ToLower(p) }
+	isIgnored := func(p string) bool {
+		return !strings.Contains(p, text) || strings.HasSuffix(p, ".sym") && p == strings.ToLower(p)
+	}
 	if got := slices.DeleteFunc(slices.Clone(v.requests), isIgnored); len(got) != want {
 		v.t.Errorf("upstream %s got %d requests for %s, want %d: %v", v.Name, len(got), text, want, got)
 	}

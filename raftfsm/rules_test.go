@@ -34,7 +34,7 @@ func TestRulesMakeNotices(t *testing.T) {
 	}
 	w.close()
 	w.open()
-	if s := w.fsm.Settings(); !reflect.DeepEqual(s.NotifyRules, notifyRules) || !s.IgnoresModule("driver1.dll") {
+	if s := w.fsm.Settings(); !reflect.DeepEqual(s.NotifyRules, notifyRules) || !catalog.IgnoresSymbol(s.IgnoredModules, "driver1.dll", "1") {
 		t.Errorf("settings after a restart = %+v, want the rules and the pattern", s)
 	}
 	w.check()

@@ -52,9 +52,15 @@ func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	if errors.As(err, &off) {
 		rc.Response.Header.Set(api.HeaderUploadOffset, strconv.FormatInt(off.Acked, 10))
 	}
+	fromScript := len(rc.Request.Header.Peek(api.HeaderScript)) > 0
+	if fromScript {
+		e.Message = render.ForPage(e.Message)
+	}
 	switch e.Status {
 	case http.StatusUnauthorized:
-		rc.Response.Header.Set("WWW-Authenticate", Challenge)
+		if !fromScript { // the browser would hold the request while it asks for a password
+			rc.Response.Header.Set("WWW-Authenticate", Challenge)
+		}
 	case http.StatusServiceUnavailable:
 		rc.Response.Header.Set("Retry-After", "1")
 	case http.StatusInternalServerError:

@@ -103,9 +103,15 @@ func (c *Client) ClientSettings(ctx context.Context) (ClientSettings, error) {
 	return get[ClientSettings](ctx, c, "/api/v1/connect")
 }
 
+// DebuggerTestTime is how long nodes record a debugger's requests. Browsers suspend hidden tabs, so it covers a whole test.
+const DebuggerTestTime = 10 * time.Minute
+
+// HeaderScript marks a request from a script of the web interface. Its errors are worded for a page, and it never gets a
+// password prompt or a redirect to the login.
+const HeaderScript = "X-Symkeep-Script"
+
 // DebuggerRequests answers GET /api/v1/debugger-requests. It has the latest requests that debuggers sent from
-// the address of the client to any node. Nodes store requests for half a minute after this request, so the
-// client has to repeat it.
+// the address of the client to any node. Nodes store requests for DebuggerTestTime after this request.
 type DebuggerRequests struct {
 	From     string            `json:"from"` // the address
 	Requests []DebuggerRequest `json:"requests"`

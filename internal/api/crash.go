@@ -23,6 +23,9 @@ type Crash struct {
 	// ThrowInfo is the address at which an image describes the type of the C++ exception. The node looks it up.
 	ThrowInfo Hex `json:"throw_info,omitempty"`
 
+	// Unwound says that the frames come from an earlier response for a dump, so they depend on the files that were available then.
+	Unwound bool `json:"unwound,omitempty"`
+
 	// Notes say what the file lacks, and how to get it, such as "the log has no base address of app.dll".
 	Notes []string `json:"notes,omitempty"`
 
@@ -191,6 +194,7 @@ func IsFirstFunction(name string) bool { return firstFunction().MatchString(name
 // WithFrames returns the crash with the frames of its stacks instead of registers and memory. It needs the Stacks that this process
 // has computed, because JSON lacks the origins of the frames.
 func (c Crash) WithFrames(s *Stacks) *Crash {
+	c.Unwound = c.Unwound || slices.ContainsFunc(c.Threads, func(t CrashThread) bool { return len(t.Registers) > 0 })
 	c.Threads, c.Parts, c.Modules = nil, nil, slices.Clone(c.Modules)
 	for i := range c.Modules {
 		c.Modules[i].Rules, c.Modules[i].Exports = nil, nil

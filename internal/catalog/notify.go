@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -175,10 +176,17 @@ func (r NotifyRule) SetsStatus() bool {
 	return slices.Contains(r.To, TargetGitHub) || slices.Contains(r.To, TargetGitLab)
 }
 
-// IgnoresModule reports whether the list of missing symbols leaves out a module, in any case of its letters.
-func (s Settings) IgnoresModule(name string) bool {
-	name = strings.ToLower(name)
-	return slices.ContainsFunc(s.IgnoredModules, func(p string) bool { return MatchPattern(strings.ToLower(p), name) })
+// IgnoresSymbol reports whether one of the patterns in Settings.IgnoredModules matches a missing symbol. module is empty if its
+// name is unknown. A pattern matches the name, the whole ID, or the start of the ID if it has at least 8 characters. Case is ignored.
+func IgnoresSymbol(patterns []string, module, id string) bool {
+	const minIDPrefix = 8 // a shorter pattern, such as d*, is meant for names
+	name, id := strings.ToLower(cmp.Or(module, id)), strings.ToLower(id)
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		pattern = strings.ToLower(pattern)
+		prefix := strings.TrimSuffix(pattern, "*")
+		matchesID := pattern == id || len(prefix) >= minIDPrefix && strings.HasPrefix(id, prefix)
+		return matchesID || MatchPattern(pattern, name)
+	})
 }
 
 // checkNotifyRules refuses rules that cannot be stored or that contradict themselves. Whether addresses and URLs are

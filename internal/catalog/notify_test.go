@@ -24,8 +24,8 @@ func TestMatchPattern(t *testing.T) {
 		}
 	}
 	s := catalog.Settings{IgnoredModules: []string{"Driver*.dll"}}
-	if !s.IgnoresModule("driver7.DLL") || s.IgnoresModule("app.dll") {
-		t.Error("IgnoresModule: want driver7.DLL and not app.dll")
+	if !catalog.IgnoresSymbol(s.IgnoredModules, "driver7.DLL", "1") || catalog.IgnoresSymbol(s.IgnoredModules, "app.dll", "1") {
+		t.Error("IgnoresSymbol: want driver7.DLL and not app.dll")
 	}
 }
 
@@ -83,6 +83,27 @@ func TestUnknownTargetIsNotEmail(t *testing.T) {
 	} {
 		if got := (catalog.NotifyRule{To: []string{target}}).Mails(); got != want {
 			t.Errorf("Mails() for %q = %t, want %t", target, got, want)
+		}
+	}
+}
+
+func TestIgnoresSymbolByID(t *testing.T) {
+	const id = "D249D99D0C4049318610F4E4FB0B69361"
+	for _, tt := range []struct {
+		pattern, module string
+		want            bool
+	}{
+		{id, "app.pdb", true},
+		{"d249d99d", "app.pdb", true},
+		{"d249d99d*", "app.pdb", true},
+		{"d249d99d", "", true},
+		{"d*", "", true},
+		{"d*", "app.pdb", false},
+		{"d249", "app.pdb", false},
+		{"unknown", "", false},
+	} {
+		if got := catalog.IgnoresSymbol([]string{tt.pattern}, tt.module, id); got != tt.want {
+			t.Errorf("IgnoresSymbol(%q, %q) = %t, want %t", tt.pattern, tt.module, got, tt.want)
 		}
 	}
 }

@@ -135,6 +135,8 @@ func (l Lookup) notPushed() string {
 // Advice returns what to do if the file is not served.
 func (l Lookup) Advice() string {
 	switch {
+	case l.Key == nil && l.Problem == NoBuildID:
+		return "link it with `-Wl,--build-id` and push that build, because only a build ID can match a crash to its symbols"
 	case l.Key == nil || l.Key.IsServed():
 		return ""
 	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":

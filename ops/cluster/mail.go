@@ -111,10 +111,11 @@ func urlSet(env ops.Env) *cobra.Command {
 		Example: "  symkeep cluster url set https://symbols.example.org",
 		Args:    ops.Args(1, 1, "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := catalog.CheckURL(args[0]); err != nil || args[0] == "" {
+			url, err := catalog.ParseClusterURL(args[0])
+			if err != nil || url == "" {
 				return ops.Usage("invalid cluster URL: expected a URL such as https://symbols.example.org, without credentials or a query string")
 			}
-			return r.setURL(cmd.Context(), env, strings.TrimRight(args[0], "/"))
+			return r.setURL(cmd.Context(), env, url)
 		},
 	}
 	r.flags(c.Flags())

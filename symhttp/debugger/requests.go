@@ -18,7 +18,7 @@ func (d *Handler) record(rc *fasthttp.RequestCtx) {
 		return
 	}
 	path := symhttp.RawPath(rc)
-	if symhttp.IsPage(path) {
+	if symhttp.IsPage(path) || symhttp.FromBrowser(rc) {
 		return
 	}
 	q := api.DebuggerRequest{

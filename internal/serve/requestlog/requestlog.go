@@ -1,6 +1,6 @@
 // Package requestlog stores the latest requests of debuggers while people test the settings of their debugger. It
 // only stores requests from the addresses of these people, in memory. It deletes them if nobody has asked for
-// them for half a minute.
+// them for api.DebuggerTestTime.
 package requestlog
 
 import (
@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	watchTime    = 30 * time.Second // how long requests are stored after a call of Watch
-	maxRequests  = 50               // from one address
-	maxAddresses = 256              // watched at the same time
+	maxRequests  = 50  // from one address
+	maxAddresses = 256 // watched at the same time
 )
 
 // Requests has the latest requests to one node. A nil Requests has none and stores none.
@@ -52,7 +51,7 @@ func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
 }
 
 // Watch returns the latest requests from an address, latest last. It also makes Add store further requests
-// from this address for half a minute.
+// from this address for api.DebuggerTestTime.
 func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
 	if r == nil {
 		return nil
@@ -72,7 +71,7 @@ func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
 		w = &watch{}
 		r.watched[from] = w
 	}
-	w.until = now.Add(watchTime)
+	w.until = now.Add(api.DebuggerTestTime)
 	r.watching.Store(true)
 	return slices.Clone(w.requests)
 }

@@ -30,12 +30,12 @@ func TestRequests(t *testing.T) {
 	if got := r.Watch(there, now); len(got) != 0 {
 		t.Errorf("requests from an address that nobody watched: %v", got)
 	}
-	now = now.Add(31 * time.Second)
+	now = now.Add(api.DebuggerTestTime + time.Second)
 	r.Add(here, api.DebuggerRequest{Time: now})
 	if r.Watching() {
 		t.Error("requests are remembered although nobody asks any more")
 	}
 	if got := r.Watch(here, now); len(got) != 0 {
-		t.Errorf("after half a minute there are still %d requests", len(got))
+		t.Errorf("after the test there are still %d requests", len(got))
 	}
 }

@@ -41,7 +41,10 @@ func (s *Service) SetMail(ctx context.Context, r api.MailRequest) (api.ClusterMa
 		return api.ClusterMail{}, err
 	}
 	if r.URL != nil {
-		url := strings.TrimRight(*r.URL, "/")
+		url, err := catalog.ParseClusterURL(*r.URL)
+		if err != nil {
+			return api.ClusterMail{}, err
+		}
 		r.URL = &url
 	}
 	var old catalog.Settings

@@ -2,13 +2,13 @@ package stacks
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 	"symkeep/raftfsm/view"
 )
@@ -90,7 +90,7 @@ func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 		}
 		files.Close()
 	}
-	choose := fmt.Sprintf(": specify the file with --module %s=FILE", api.UnnamedProgram)
+	choose := ": " + render.AdviceNameProgram.Text(api.UnnamedProgram)
 	switch {
 	case j.crash.Product+j.crash.Version == "":
 		m.Problem = unnamed + "no product or version was specified"

@@ -77,7 +77,7 @@ func (j *job) identify(ctx context.Context, index int) error {
 	names, err := j.fileNames(name)
 	if program, _, isTitle := strings.Cut(m.Name, " "); isTitle && len(names) == 0 && err == nil {
 		names, err = j.fileNames(program) // a process may replace its name by a title, which mostly begins with the name
-		m.guess = fmt.Sprintf("the module was assumed to be %s; confirm this with --module", program)
+		m.guess = fmt.Sprintf("the module was assumed to be %s; %s", program, render.AdviceConfirmProgram.Text())
 	}
 	if err != nil {
 		return err

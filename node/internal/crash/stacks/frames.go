@@ -201,7 +201,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	offset = j.withoutThumbBit(m, c.CrashFrame, offset)
 	f.Offset, f.ModuleOffset = m.Base+offset, &offset
-	if c.trust != api.TrustPrewalked {
+	if c.trust != api.TrustPrewalked || j.crash.Unwound {
 		if err := m.noteRule(ctx, instruction(offset, c.Return)); err != nil {
 			return f, err
 		}

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
@@ -195,7 +196,7 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 }
 
 // askForSystem does not show whether the product system has a file.
-const askForSystem = "your token cannot read the system product, so ask an operator for a token that includes `--product system`"
+var askForSystem = "your token cannot read the system product, so ask an operator for " + render.AdviceAskForSystem.Text()
 
 // blameLimit corrects the report on a library of the system, which somebody may have pushed for other readers.
 func blameLimit(why *api.ModuleReport) {

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/crash/unwind"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
@@ -76,19 +77,28 @@ func doubtsApplication(out *api.Stacks) bool {
 	return false
 }
 
-// adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them.
+// adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them. If the application's own
+// modules lack rules too, the note names them first, because they are the more likely cause of its guessed frames.
 func (j *job) adviseOnRules(scope catalog.Scope) []string {
 	const maxNames = 4
-	var names []string
+	var own, names []string
 	for _, m := range j.modules {
-		if m.lacksRules && m.Vendor && !m.System && len(m.Keys) > 0 && len(names) < maxNames {
+		switch {
+		case !m.lacksRules || m.System:
+		case !m.Vendor && len(m.Rules) == 0:
+			own = append(own, m.Name)
+		case m.Vendor && len(m.Keys) > 0 && len(names) < maxNames:
 			names = append(names, m.Name)
 		}
 	}
 	if names == nil {
 		return nil
 	}
-	missing := "some callers were guessed because unwind info is missing for " + strings.Join(names, ", ")
+	missing := "some callers were guessed because unwind info is missing for "
+	if own != nil {
+		missing += render.FirstNames(own) + ": push that build first. It is also missing for "
+	}
+	missing += strings.Join(names, ", ")
 	if os := j.crash.System.OS; os == "Mac OS X" || os == "iOS" {
 		return []string{missing + ": Apple keeps its system libraries in the dyld shared cache rather than in files. " +
 			"For their frames, use the system's own crash report (.ips)"}

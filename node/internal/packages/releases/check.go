@@ -244,9 +244,9 @@ func (c *checker) checkPackages() {
 		switch {
 		case f.State == catalog.StateExpired:
 			g.awaited = true
-			g.text, g.next = "A push was interrupted.", fmt.Sprintf("Rerun the job, or use `--ignore %s`.", f.ID)
+			g.text, g.next = "A push was interrupted.", "Rerun the job, or "+render.AdviceIgnore.Text(string(f.ID))+"."
 		case f.State == catalog.StateStuck:
-			g.text, g.next = "No node could validate the push.", fmt.Sprintf("Run `symkeep package retry %s`.", f.ID)
+			g.text, g.next = "No node could validate the push.", render.AdviceRetry.Text(string(f.ID))+"."
 		case f.firstErr != "":
 			g.text = "The push failed with " + f.firstErr + "."
 		}
@@ -268,23 +268,23 @@ func (c *checker) checkPackages() {
 			continue // another push has brought the same files
 		}
 		c.addPackageGap(gap{kind: api.GapUnfinished, awaited: true, pkg: p.ID, text: "A push has no verdict yet.",
-			next: fmt.Sprintf("Wait for it to finish. If its job has already ended, rerun the job or use `--ignore %s`.", p.ID)}, p.programs())
+			next: "Wait for it to finish. If its job has already ended, rerun the job or " + render.AdviceIgnore.Text(string(p.ID)) + "."}, p.programs())
 	}
 }
 
 // adviceOnFailure explains how to fix or delete a failed package. It reads the row again, because cached contents may have an old pin.
 func (c *checker) adviceOnFailure(id catalog.PackageID) string {
-	advice := fmt.Sprintf("Run `symkeep package show %s` to see the errors, fix them, and push again. If you do not need these files, ", id)
+	advice := render.AdviceSeeErrors.Text(string(id)) + ", fix them, and push all its files again. If you do not need these files, "
 	p, err := c.fsm.Package(id)
 	if !errors.Is(err, catalog.ErrNotFound) { // it may have just expired
 		c.err = cmp.Or(c.err, err)
 	}
 	if c.fsm.Settings().PinOf(p) == "" {
-		return advice + fmt.Sprintf("run `symkeep package delete %s` with the pusher role.", id)
+		return advice + render.AdviceDelete.Text(string(id)) + "."
 	}
-	advice += fmt.Sprintf("run `symkeep package unpin %s` and then `symkeep package delete %[1]s` with the pusher role.", id)
-	return advice + " Unpinning by ID leaves the rest of the release pinned. If you have given up the whole version, run `symkeep package unpin " +
-		render.CommandLine(p.Product, p.Version) + "` instead."
+	advice += render.AdviceUnpinDelete.Text(string(id), string(id)) + "."
+	return advice + " Unpinning by ID leaves the rest of the release pinned. If you have given up " +
+		render.AdviceUnpinRelease.Text(render.CommandLine(p.Product, p.Version)) + " instead."
 }
 
 // noteLinesGaps tells onGap which programs of a failed package lack line information, because accepting those gaps can fix the next push.

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -164,22 +165,22 @@ func (q *question) advice(f *finder) string {
 		}
 		return "push the unstripped file or its .debug file as well"
 	case api.AnswerPending:
-		wait := fmt.Sprintf("wait for the verdict: symkeep package show %s", id)
+		wait := render.AdviceAwaitVerdict.Text(string(id))
 		if i := slices.IndexFunc(q.out.Waiting, func(w api.WaitingFile) bool { return w.Package == id }); i >= 0 && q.out.Waiting[i].State == catalog.StateOpen {
 			wait += "; if the push was interrupted, run it again"
 		}
 		return wait
 	case api.AnswerStuck:
-		return fmt.Sprintf("find the cause with symkeep package show %s, then run symkeep package retry %s", id, id)
+		return render.AdviceFindCause.Text(string(id), string(id))
 	case api.AnswerDeleted:
 		file, _ := q.fileOfAnswer()
 		inTime := file.KnownUntil.IsZero() || file.KnownUntil.After(f.now)
 		if inTime && file.Candidate.State == catalog.StateTrashed {
-			return fmt.Sprintf("run symkeep package undelete %s to restore it, or push the files again", id)
+			return render.AdviceUndelete.Text(string(id)) + ", or push the files again"
 		}
 		return "push the files again"
 	case api.AnswerFailed:
-		return fmt.Sprintf("fix the errors and push again; to see all findings, run symkeep package show %s", id)
+		return "fix the errors and push again; " + render.AdviceSeeFindings.Text(string(id))
 	}
 	if f.noSources && q.asksFor(symid.KindSource) {
 		return "use a token with permission to read source files"
@@ -196,12 +197,12 @@ func (q *question) advice(f *finder) string {
 	return "push the build that produced this file" + addVendor
 }
 
-const addVendor = "; for a system or third-party file, add the vendor's symbol server with symkeep upstream add"
+var addVendor = "; for a system or third-party file, " + render.AdviceAddUpstream.Text()
 
 // similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
 func (q *question) similarAdvice(m api.NearMiss) string {
 	if m.State != catalog.StateGood {
-		return fmt.Sprintf("check the state of the package that contains the similar file: symkeep package show %s", m.Package)
+		return "check the state of the package that contains " + render.AdviceCheckSimilar.Text(string(m.Package))
 	}
 	switch m.Relation {
 	case api.OtherArtifact:

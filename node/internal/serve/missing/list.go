@@ -87,7 +87,7 @@ func (s *Service) findMissing(sel *selection, counts []misses.Miss) ([]api.Missi
 		if err := names.complete(&symbol, m.Key); err != nil {
 			return nil, err
 		}
-		if sel.hasName(cmp.Or(symbol.Module, symbol.ID)) {
+		if sel.includes(symbol) {
 			sel.add(m)
 			found = append(found, symbol)
 		}

@@ -1,6 +1,7 @@
 package missing
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -31,15 +32,15 @@ func newSelection(q api.MissingQuery, settings catalog.Settings, now time.Time) 
 	return s
 }
 
-// hasName reports whether the query matches the name of a module. If the name is not known, module is the id.
-func (s *selection) hasName(module string) bool {
-	if !s.query.Ignored && s.settings.IgnoresModule(module) {
+// includes reports whether the query matches a symbol. Its name filter accepts whatever can be ignored, and parts of names.
+func (s *selection) includes(m api.MissingSymbol) bool {
+	if !s.query.Ignored && catalog.IgnoresSymbol(s.settings.IgnoredModules, m.Module, m.ID) {
 		return false
 	}
-	pattern, name := strings.ToLower(s.query.Name), strings.ToLower(module)
-	if strings.Contains(pattern, "*") {
-		return catalog.MatchPattern(pattern, name)
+	if catalog.IgnoresSymbol([]string{s.query.Name}, m.Module, m.ID) {
+		return true
 	}
+	pattern, name := strings.ToLower(s.query.Name), strings.ToLower(cmp.Or(m.Module, m.ID))
 	return strings.Contains(name, pattern)
 }
 

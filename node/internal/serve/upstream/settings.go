@@ -68,7 +68,7 @@ func (s Settings) AddUpstream(ctx context.Context, r api.AddUpstreamRequest) (ap
 
 // errUnfiltered asks the operator which names an upstream may see.
 func errUnfiltered(u catalog.Upstream) error {
-	advice := "block your company's names with a pattern such as --never 'acme*', or list the vendor's names with --only"
+	advice := render.AdviceBlockNames.Text()
 	if !u.IsPreset() {
 		advice += ", or add --own if the server is yours"
 	}

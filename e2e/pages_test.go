@@ -241,7 +241,7 @@ func testKeyboard(t *testing.T, tab tab, n *node) {
 // testSetup does the open steps of the setup that Overview names. The backup goes through another node.
 func testSetup(t *testing.T, tab tab, n, other *node) {
 	tab.TB = t
-	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"][not(@data-live)]//p[contains(., "No backup has been recorded")]`),
+	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"]//p[contains(., "No backup has been recorded")]`),
 		chromedp.Click(`//a[.="Set a recipient"]`), chromedp.SendKeys(`[action$="/mail"] [name=to]`, "ops@example.org"),
 		chromedp.SendKeys(`[action$="/mail"] [name=from]`, "symkeep@example.org"+kb.Enter), chromedp.WaitVisible(".notice.good"))
 	mustRun(t, 0, "", "backup", "save", filepath.Join(t.TempDir(), "backup"), "--blobs", t.TempDir(), "--server", other.url())
@@ -283,9 +283,15 @@ func testRules(t *testing.T, tab tab, n *node) {
 // testKilledNode opens the cluster page and kills another node, then the node that serves the page.
 func testKilledNode(t *testing.T, tab tab, serving, other *node) {
 	tab.TB = t
-	tab.do("open the cluster", chromedp.Navigate(serving.url()+"/ui/cluster"), chromedp.WaitVisible("#nodes table"))
+	tab.do("open the cluster", chromedp.Navigate(serving.url()+"/ui/cluster"), chromedp.WaitVisible("#nodes table"),
+		chromedp.Click("#nodes td"), script(`getSelection().selectAllChildren(document.querySelector("#nodes td"))`))
+	const focusAndSelection = `document.activeElement.ariaLabel + " " + getSelection()`
+	before := evaluate[string](tab, focusAndSelection)
 	other.kill()
 	tab.do("a dead node is shown", chromedp.WaitVisible(fmt.Sprintf(`//*[@id="nodes"]//tr[contains(., %q) and (contains(., "dead") or contains(., "suspect"))]`, other.name)))
+	if after := evaluate[string](tab, focusAndSelection); after != before || !strings.HasPrefix(after, "Nodes n") {
+		t.Errorf("focus and selection = %q after the update, and %q before, want the name of a node in the Nodes table", after, before)
+	}
 	other.start()
 	eventually(t, "the node is back", func() error {
 		st, err := serving.status()
@@ -296,7 +302,8 @@ func testKilledNode(t *testing.T, tab tab, serving, other *node) {
 	})
 	tab.do("the page recovers", chromedp.WaitVisible("#cluster .message.good"))
 	serving.kill()
-	tab.do("the page says that its node is gone", chromedp.WaitVisible("[data-lost]"), chromedp.Click("[data-lost] a"), chromedp.WaitVisible("#nodes table"))
+	tab.do("the page says that its node is gone", shows("#stale", "not responding"), chromedp.WaitNotVisible("#cluster .message.good"),
+		chromedp.Click("[data-lost] a"), chromedp.WaitVisible("#nodes table"))
 	if url := evaluate[string](tab, "location.href"); strings.HasPrefix(url, serving.url()) {
 		t.Errorf("the link leads to %s, which is dead", url)
 	}

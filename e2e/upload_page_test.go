@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"symkeep/internal/api"
@@ -33,11 +30,6 @@ func TestUploadPage(t *testing.T) {
 		"mistyped": uploader.mistyped} {
 		t.Run(name, func(t *testing.T) { run(uploader{tab{t, page.ctx}, n}) })
 	}
-}
-
-// breakpadText is a valid symbol file of a module.
-func breakpadText(id int, module string) string {
-	return fmt.Sprintf("MODULE Linux x86_64 %032X0 %s\nFILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n", id, module)
 }
 
 // choose opens the page, drops the files of a new folder onto it, and describes the package.
@@ -139,7 +131,7 @@ func (u uploader) repeated() {
 		u.Fatal(err)
 	}
 	u.do("lose the connection", chromedp.Click("#upload button"), chromedp.WaitVisible("#failure"))
-	if got := u.text("#failure"); !strings.Contains(got, "Upload again") {
+	if got := u.text("#failure"); !strings.Contains(got, "continues the same package") {
 		u.Errorf("lost connection: the page says %q", got)
 	}
 	u.do("upload again", chromedp.Click("#upload button"), chromedp.WaitVisible("#verdict .good"))
@@ -151,18 +143,5 @@ func (u uploader) repeated() {
 	page, err := c.Packages(u.Context(), api.PackagesQuery{Product: "repeated"})
 	if err != nil || len(page.Packages) != 1 || page.Packages[0].Labels["branch"] != "main" {
 		u.Errorf("packages = %+v, %v, want one with the branch main", page.Packages, err)
-	}
-}
-
-// drop drops files or folders onto the page.
-func drop(paths ...string) chromedp.Action[chromedp.Void] {
-	return func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
-		for _, event := range []input.DispatchDragEventType{input.DispatchDragEventTypeDragEnter, input.DispatchDragEventTypeDragOver, input.DispatchDragEventTypeDrop} {
-			data := &input.DragData{Items: []*input.DragDataItem{}, Files: paths, DragOperationsMask: 1}
-			if _, err = cdp.Call(ctx, t, input.DispatchDragEvent, input.DispatchDragEventParams{Type: event, X: 200, Y: 300, Data: data}); err != nil {
-				break
-			}
-		}
-		return none, err
 	}
 }

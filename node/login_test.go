@@ -41,7 +41,7 @@ func TestLogin(t *testing.T) {
 		if status, path, _ := open("GET", root+"/ui/login/provider?next=/ui/find%3Ffile="+strings.Repeat("a", 7000)); status != 200 || path != "/ui/" {
 			t.Errorf("login for an address that no cookie has room for = %d, leads to %.100s, want the first page", status, path)
 		}
-		if status, _, body := open("POST", root+"/ui/cluster/alarms/clear"); status != 403 || !strings.Contains(body, "this request requires the operator role") {
+		if status, _, body := open("POST", root+"/ui/cluster/alarms/clear?alarm=n1+disk-full"); status != 403 || !strings.Contains(body, "this request requires the operator role") {
 			t.Errorf("a reader clears alarms: %d, want 403:\n%s", status, body)
 		}
 		if _, path, _ := open("GET", root+"/ui/login/callback?state=x&code=y"); !strings.HasPrefix(path, "/ui/login/callback") {

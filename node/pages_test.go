@@ -98,8 +98,8 @@ func TestOperatorPages(t *testing.T) {
 		}
 		developer.want("/ui/login", url.Values{"token": {secret}, "next": {"/ui/tokens"}}, "requires the operator role")
 		admin.want("/ui/tokens?revoke="+token.ID, nil, "Revoke the token admin?", "the last operator token")
-		admin.want("/ui/tokens/revoke", url.Values{"token": {"dev"}}, "Revoked the token dev.")
-		admin.want("/ui/tokens", url.Values{"label": {"team"}, "role": {"reader"}, "products": {"typo"}}, `Product "typo" has no packages yet`, "--product system")
+		admin.want("/ui/tokens/revoke", url.Values{"token": {"dev"}}, "Revoked the token dev (")
+		admin.want("/ui/tokens", url.Values{"label": {"team"}, "role": {"reader"}, "products": {"typo"}}, `Product "typo" has no packages yet`, "add system to the token's products")
 		developer.want("/ui/", nil, "Your login is no longer valid.")
 
 		retentionForm := func(last string) url.Values {

@@ -51,4 +51,5 @@ done
 go_files=$GOROOT
 [ -f "$GOROOT/LICENSE" ] && [ -f "$GOROOT/PATENTS" ] || go_files=$(go list -m -f '{{.Dir}}' golang.org/x/sys)
 for file in LICENSE PATENTS; do section "$(go env GOVERSION)/$file" "$go_files/$file"; done
+section "idiomorph, in the web interface" internal/webui/static/idiomorph-LICENSE.txt
 sort "$tmp/files" | while read -r file; do section "$file" "$tmp/all/$file"; done

@@ -21,13 +21,31 @@ type outcome struct {
 
 // A notice is a message at the top of a page.
 type notice struct {
-	Text   string `json:"text"`
-	Undo   string `json:"undo,omitempty"` // ids of the packages that the action has deleted, separated by blanks
-	Secret string `json:"-"`              // of a new token
+	Text     string   `json:"text"`               // what was done, or why nothing was
+	Warnings []string `json:"warnings,omitempty"` // each is shown in a box of its own
+	Errors   []string `json:"errors,omitempty"`   // of steps after the change, such as a test
+
+	// These may contain secrets, so they are never stored in a cookie.
+	Undo   *undoForm `json:"-"`
+	Secret string    `json:"-"` // of a new token
 
 	status int           // of an error; 0 if the action succeeded
 	posted *http.Request // the request of the action that failed
 }
+
+// An undoForm is a button that reverses an action. It also submits the address of its page in the field "next".
+type undoForm struct {
+	Action string
+	Fields map[string]string
+}
+
+// undoWithJSON returns a form that submits a removed setting in one field.
+func undoWithJSON[T any](action, field string, removed T) *undoForm {
+	encoded, _ := json.Marshal(removed) // it was decoded from JSON
+	return &undoForm{action, map[string]string{field: string(encoded)}}
+}
+
+func (n *notice) isEmpty() bool { return n.Text == "" && len(n.Warnings)+len(n.Errors) == 0 }
 
 // Failed reports whether the notice is about an error.
 func (n *notice) Failed() bool { return n.status != 0 }
@@ -53,7 +71,7 @@ func (u *UI) action(f actionFunc) http.HandlerFunc {
 			u.showInPlace(w, r, cmp.Or(o.Back, o.Next), n)
 		case err != nil:
 			u.fail(w, r, who, err)
-		case o.Text == "" || setNoticeCookie(w, r, o):
+		case o.isEmpty() || setNoticeCookie(w, r, o):
 			http.Redirect(w, r, o.Next, http.StatusSeeOther)
 		default:
 			u.showInPlace(w, r, o.Next, &o.notice)
@@ -78,11 +96,11 @@ const noticeCookie = "symkeep_notice"
 // maxCookie bounds the value of noticeCookie, in bytes. Browsers and proxies accept about 4096 for the whole header.
 const maxCookie = 2000
 
-// setNoticeCookie stores a notice for the next page, and reports whether it did. A cookie never gets a secret.
+// setNoticeCookie stores a notice for the next page, and reports whether it did.
 func setNoticeCookie(w http.ResponseWriter, r *http.Request, o outcome) bool {
 	b, err := json.Marshal(o.notice)
 	value := base64.RawURLEncoding.EncodeToString(b)
-	if err != nil || o.Secret != "" || len(value) > maxCookie {
+	if err != nil || o.Secret != "" || o.Undo != nil || len(value) > maxCookie {
 		return false
 	}
 	http.SetCookie(w, newNoticeCookie(r, value, 60))

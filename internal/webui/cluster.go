@@ -158,10 +158,21 @@ func nodeName(st api.ClusterStatus, id catalog.NodeID) string {
 	return string(id)
 }
 
-// clearAlarms clears all alarms.
+// clearAlarms clears the alarms that the page has shown, but none that were raised since. Each is a field with its node and its code.
 func (u *UI) clearAlarms(r request) (outcome, error) {
-	o := outcome{Next: clusterPath, notice: notice{Text: "Cleared all alarms. An alarm is raised again if the problem persists."}}
-	return o, u.api.ClearAlarms(r.Context(), api.AlarmRequest{})
+	o := outcome{Next: clusterPath}
+	shown := r.Form["alarm"]
+	if len(shown) == 0 {
+		return o, badInput("There are no alarms to clear.")
+	}
+	for _, alarm := range shown {
+		node, code, _ := strings.Cut(alarm, " ")
+		if err := u.api.ClearAlarms(r.Context(), api.AlarmRequest{Node: node, Code: catalog.AlarmCode(code)}); err != nil {
+			return o, err
+		}
+	}
+	o.Text = "Cleared " + render.Count(len(shown), "alarm") + ". An alarm is raised again if the problem persists."
+	return o, nil
 }
 
 // ReplicasKept describes the number of replicas of each file.

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"encoding/json"
 	"slices"
 
 	"symkeep/internal/api"
@@ -20,18 +21,60 @@ func (v clusterView) Presets() []catalog.Upstream {
 	})
 }
 
+// Removable returns the upstreams that Presets would offer again.
+func (v clusterView) Removable() (names []string) {
+	for _, s := range v.Upstreams {
+		if slices.ContainsFunc(catalog.Presets(), func(p catalog.Upstream) bool { return p.Name == s.Name }) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
 func (u *UI) setAddress(r request) (outcome, error) {
-	o := outcome{Next: clusterPath, notice: notice{Text: "Saved the cluster URL."}}
+	o := outcome{Next: clusterPath}
 	if err := r.requireField("url"); err != nil {
 		return o, err
 	}
-	_, err := u.api.SetMail(r.Context(), api.MailRequest{URL: new(r.param("url"))})
+	saved, err := u.api.SetMail(r.Context(), api.MailRequest{URL: new(r.param("url"))})
+	o.Text = "Saved the cluster URL " + saved.URL + "."
+	if r.param("url") == "" {
+		o.Text = "Removed the cluster URL."
+	}
 	return o, err
 }
 
 // addUpstream adds a preset.
 func (u *UI) addUpstream(r request) (outcome, error) {
-	preset := catalog.Upstream{Name: r.param("name"), Never: r.list("never")}
-	_, err := u.api.AddUpstream(r.Context(), api.AddUpstreamRequest{Upstream: preset})
-	return outcome{Next: clusterPath, notice: notice{Text: "Added the upstream " + preset.Name + "."}}, err
+	return u.saveUpstream(r, catalog.Upstream{Name: r.param("name"), Never: r.list("never")})
+}
+
+// restoreUpstream undoes removeUpstream.
+func (u *UI) restoreUpstream(r request) (outcome, error) {
+	var removed catalog.Upstream
+	if err := json.Unmarshal([]byte(r.FormValue("upstream")), &removed); err != nil {
+		return outcome{Next: clusterPath}, badInput("The form does not contain an upstream.")
+	}
+	return u.saveUpstream(r, removed)
+}
+
+func (u *UI) saveUpstream(r request, added catalog.Upstream) (outcome, error) {
+	_, err := u.api.AddUpstream(r.Context(), api.AddUpstreamRequest{Upstream: added})
+	return outcome{Next: clusterPath, notice: notice{Text: "Added the upstream " + added.Name + "."}}, err
+}
+
+func (u *UI) removeUpstream(r request) (outcome, error) {
+	name := r.param("name")
+	o := outcome{Next: clusterPath, notice: notice{Text: "Removed the upstream " + name + "."}}
+	stored, err := u.api.Upstreams(r.Context())
+	if err != nil {
+		return o, err
+	}
+	if _, err := u.api.RemoveUpstream(r.Context(), api.RemoveUpstreamRequest{Name: name}); err != nil {
+		return o, err
+	}
+	if at := slices.IndexFunc(stored.Upstreams, func(s catalog.Upstream) bool { return s.Name == name }); at >= 0 {
+		o.Undo = undoWithJSON(clusterPath+"/upstream/restore", "upstream", stored.Upstreams[at])
+	}
+	return o, nil
 }

@@ -49,7 +49,7 @@ func (u *UI) connect(r request) (*Page, error) {
 	v.fillInNewToken(r)
 	v.Prepare.SelfService = v.Own != nil && v.Own.Limit != ""
 	v.Prepare.SignIn = u.signIn != nil && !r.who.SingleSignOn
-	p := &Page{Title: "Connect", Template: "connect", Script: "connect.js"}
+	p := &Page{Title: "Connect", Template: "connect", Scripts: []string{"connect.js"}}
 	if started := r.param("test"); started != "" {
 		var t *Table
 		if v.Test, t, err = u.test(r.Context(), started); err != nil {

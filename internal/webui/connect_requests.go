@@ -10,34 +10,34 @@ import (
 	"symkeep/internal/api"
 )
 
-// maxTest is how long the page of a test shows requests.
-const maxTest = 10 * time.Minute
-
 // A connectTest shows whether requests of the visitor's debugger arrive.
 type connectTest struct {
 	Running bool
 	From    string // address of the visitor
 	Arrived int    // number of requests
 	Refused bool   // the debugger does not accept the certificate
+	Problem string // why one of the latest requests failed; empty if none did
 }
 
 // startTest redirects to a page whose address contains the start time of the test.
 func startTest(w http.ResponseWriter, r *http.Request) {
-	http.Redirect(w, r, "/ui/connect?test="+strconv.FormatInt(time.Now().Unix(), 10)+"#test", http.StatusSeeOther)
+	http.Redirect(w, r, "/ui/connect?test="+strconv.FormatInt(time.Now().UnixMilli(), 10)+"#test", http.StatusSeeOther)
 }
 
 // test lists the latest requests of the visitor's debugger, if the test is not too old.
 func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, error) {
 	t := &Table{ID: "requests", Caption: "Requests from your debugger", Columns: []string{"Time", "Answer", "Request", "Program", "Node"},
 		Empty: "No requests have arrived yet."}
-	begin, err := strconv.ParseInt(started, 10, 64)
-	if err != nil || time.Since(time.Unix(begin, 0)) > maxTest {
+	milliseconds, err := strconv.ParseInt(started, 10, 64)
+	begin := time.UnixMilli(milliseconds)
+	if err != nil || time.Since(begin) > api.DebuggerTestTime {
 		return &connectTest{}, t, nil
 	}
 	got, err := u.api.DebuggerRequests(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	got.Requests = slices.DeleteFunc(got.Requests, func(q api.DebuggerRequest) bool { return q.Time.Before(begin) }) // from an earlier test
 	for _, q := range got.Requests {
 		if q.RefusedCertificate {
 			continue
@@ -49,7 +49,25 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 		}
 		t.Rows = append(t.Rows, []Cell{at, answerOf(q), request, text(q.Client), text(q.Node)})
 	}
-	return &connectTest{Running: true, From: got.From, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests)}, t, nil
+	test := &connectTest{Running: true, From: got.From, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests), Problem: latestProblem(got.Requests)}
+	return test, t, nil
+}
+
+// latestProblem returns why a request of the debugger's latest attempt failed, or "". A debugger sends several requests for one
+// module, and may repeat one with a token after the server has asked for it. The list starts with the latest request.
+func latestProblem(list []api.DebuggerRequest) string {
+	const attemptTime = 2 * time.Second
+	repeated := map[string]bool{}
+	for _, q := range list {
+		if list[0].Time.Sub(q.Time) > attemptTime {
+			break
+		}
+		if answer := answerOf(q); answer.Mark == "bad" && !q.RefusedCertificate && !repeated[q.Path] {
+			return answer.Text
+		}
+		repeated[q.Path] = true
+	}
+	return ""
 }
 
 // refusesCertificate reports whether the first and latest entry is a refusal, with no request at about the same time. gdb connects to

@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"errors"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -116,7 +115,7 @@ func (u *UI) submitCrashes(w http.ResponseWriter, r *http.Request) {
 	default:
 		up.first = api.FileStacks{Groups: &all}
 	}
-	u.showPosted(w, r, up.name, up.first, up.choice, err)
+	u.showPosted(w, r, postedFiles{name: up.name, found: up.first, choice: up.choice}, err)
 }
 
 func invalidFile(text string) error {
@@ -177,7 +176,7 @@ func (u *UI) addUpload(r *http.Request, up *crashUpload, part *multipart.Part) e
 		return err
 	}
 	if err != nil {
-		up.groups.Fail(name, strings.TrimPrefix(problemOf(err), path.Base(name)+": "))
+		up.groups.Fail(name, strings.TrimPrefix(message(err), path.Base(name)+": "))
 		return nil
 	}
 	if up.files == 1 {
@@ -204,12 +203,21 @@ func inFolder(folder string, all api.CrashGroups) api.CrashGroups {
 	return all
 }
 
+// postedFiles has the input of one of the two forms on the Crashes page, and what was found in it.
+type postedFiles struct {
+	name   string // of the first file
+	text   string // that was pasted instead
+	choice buildChoice
+	found  api.FileStacks
+}
+
 // showPosted answers a form with the stacks or groups that were found in it, because an address may have no room for them. If there
 // are only keys, it redirects to them.
-func (u *UI) showPosted(w http.ResponseWriter, r *http.Request, name string, found api.FileStacks, choice buildChoice, err error) {
+func (u *UI) showPosted(w http.ResponseWriter, r *http.Request, sent postedFiles, err error) {
+	found, choice := sent.found, sent.choice
 	address, l := &url.URL{Path: crashesPath}, fileLink{}
 	if err == nil && found.Groups == nil {
-		l = linkOf(name, found)
+		l = linkOf(sent.name, found)
 		query := url.Values{"file": {l.encode()}}
 		if choice.Product+choice.Version != "" {
 			query["product"], query["version"] = []string{choice.Product}, []string{choice.Version}
@@ -222,10 +230,10 @@ func (u *UI) showPosted(w http.ResponseWriter, r *http.Request, name string, fou
 	r = r.Clone(r.Context())
 	r.URL, r.Form = address, url.Values{} // for the links on the page
 	u.page(func(r request) (*Page, error) {
-		if err != nil && !errors.Is(err, catalog.ErrInvalid) {
-			return nil, err
-		}
 		return u.findPage(r, func(v *findView, p *Page) error {
+			if err != nil {
+				v.Query, v.Choice = sent.text, choice
+			}
 			if v.Posted = err == nil; found.Groups != nil && v.Posted {
 				p.Embedded, err = crashExports(*found.Groups)
 				v.showGroups(*found.Groups, p)

@@ -42,17 +42,13 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	}
 	u.addPlatforms(r, plan.Listed)
 	u.addPlatforms(r, plan.Kept)
-	ids := make([]string, len(plan.Packages))
-	for i, id := range plan.Packages {
-		ids[i] = string(id)
-	}
-	tables := []*Table{plannedTable(r, "packages", "Packages to delete", plan.Listed, len(ids))}
+	tables := []*Table{plannedTable(r, "packages", "Packages to delete", plan.Listed, len(plan.Packages))}
 	tables[0].Empty = "No packages would be deleted."
 	if plan.Pinned > 0 {
 		tables = append(tables, keptTable(r, plan))
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: tables, Content: deletePlan{
-		PackagesPlan: plan, Warnings: render.Losses(api.ChangeDelete, plan), IDs: strings.Join(ids, " "),
+		PackagesPlan: plan, Warnings: render.Losses(api.ChangeDelete, plan), IDs: joinIDs(plan.Packages),
 		Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: listOf(r),
 	}}, nil
 }
@@ -103,25 +99,28 @@ func (u *UI) deletePackages(r request) (outcome, error) {
 		return u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason"), UnlessProtected: r.param("package") != string(id)})
 	})
 	o := outcome{Next: listOf(r), Back: withParams(r.URL, url.Values{"reason": {r.param("reason")}})}
-	o.Text, o.Undo = "Deleted "+render.Count(len(deleted), "package")+".", strings.Join(deleted, " ")
-	if skipped > 0 {
-		o.Text += " Skipped " + render.Count(skipped, "package") + " that someone pinned or deleted in the meantime."
-	}
+	o.Undo = undeleteForm(deleted)
+	o.countChanges("Deleted", len(deleted), skipped, "pinned or deleted")
 	return o, err
 }
 
-// undeletePackages undoes a deletion.
-func (u *UI) undeletePackages(r request) (outcome, error) {
-	restored, skipped, err := changeEach(r, func(id catalog.PackageID) error { return u.api.Undelete(r.Context(), id) })
-	o := outcome{Next: localPath(r.param("next"))}
-	o.Text = "Restored " + render.Count(len(restored), "package") + "."
+// countChanges describes the result of changeEach. others says what someone else may have done to the skipped packages.
+func (o *outcome) countChanges(verb string, changed, skipped int, others string) {
+	if changed > 0 {
+		o.Text = verb + " " + render.Count(changed, "package") + "."
+	}
 	if skipped > 0 {
-		o.Text += " Skipped " + render.Count(skipped, "package") + " that someone purged or restored in the meantime."
+		o.Warnings = append(o.Warnings, "Skipped "+render.Count(skipped, "package")+" that someone "+others+" in the meantime.")
 	}
-	if err != nil {
-		o.Undo = strings.Join(strings.Fields(r.FormValue("packages"))[len(restored)+skipped:], " ")
+}
+
+// joinIDs returns the value of the field that changeEach reads.
+func joinIDs(ids []catalog.PackageID) string {
+	var texts []string
+	for _, id := range ids {
+		texts = append(texts, string(id))
 	}
-	return o, err
+	return strings.Join(texts, " ")
 }
 
 // changeEach calls change for the ids in the field packages, until it fails. It skips packages whose state does not allow the change.

@@ -10,6 +10,11 @@
 //
 // A form that changes something posts to a path with an actionFunc, which returns the next page and a message for it.
 // After an error the visitor gets the page with the form again, whose template fills the fields with .Input. Handlers
-// run only if the whole form has arrived and is valid. Templates escape text from users automatically. The security policy
-// of the pages forbids scripts and styles inside HTML, so put them into the directory static.
+// run only if the whole form has arrived and is valid. A form submits what its page has shown, such as package IDs, and a
+// settings form also submits a revision; see revision.go. Put warnings into notice.Warnings, and pass every message through the
+// template function prose.
+//
+// Templates escape text from users automatically. The security policy of the pages forbids scripts and styles inside HTML, so
+// put them into the directory static. There, requests.js sends all requests and shows their errors, live.js updates live
+// pages, and files.js selects files. idiomorph is an unchanged copy from the npm package of that name.
 package webui

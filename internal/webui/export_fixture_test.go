@@ -103,7 +103,7 @@ func addExportLookups(f *fakeAPI) {
 	}, api.KeyImage, api.KeyDebug, api.KeySym)
 	f.answers["GET /api/v1/missing"] = api.MissingSymbols{Missing: missing}
 	f.answers["GET /api/v1/debugger-requests"] = api.DebuggerRequests{Requests: rowsFor(func(status int) api.DebuggerRequest {
-		return api.DebuggerRequest{Time: exportTime, Node: "n1", Client: "gdb", Path: exportKey, Status: status}
+		return api.DebuggerRequest{Time: connectTestTime, Node: "n1", Client: "gdb", Path: exportKey, Status: status}
 	}, 200, 401, 404, 0)}
 }
 
@@ -177,3 +177,6 @@ func exportCrashes() api.CrashGroups {
 		Versions: []api.CrashCount{{Name: "app 1.2", Count: 1}}}
 	return api.CrashGroups{Groups: []api.CrashGroup{group}, Failed: []api.UnreadFile{{File: "b.dmp", Problem: "reason"}}}
 }
+
+// connectTestTime is when the Connect test in exportPages starts. It is in the future, so that the test has not ended.
+var connectTestTime = time.UnixMilli(4102444800000)

@@ -32,11 +32,15 @@ type findView struct {
 	Problem  string // error about the input
 	Crash    *crashView
 	Groups   *groupsView
-	NoStacks string // reason why a crash has no stacks
-	Posted   bool   // the page answers a form, and not its own address
+	NoStacks string      // reason why a crash has no stacks
+	Posted   bool        // the page answers a form, and not its own address
+	Improved []string    // modules that have more files than when the dump was unwound
+	Choice   buildChoice // fills in the form for files, if the visitor has to send them again
 	Result   *findResult
 	Prepare  preparation
 	Guides   []guide // for the debuggers that probably use the file
+
+	sourcesDenied bool // to the visitor's token
 }
 
 // LacksSymbols reports whether the tables below a stack trace explain a problem.
@@ -74,11 +78,13 @@ func (u *UI) find(r request) (*Page, error) {
 
 // findPage returns the page with the result that fill adds.
 func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, error) {
-	var v findView
-	p := &Page{Title: "Find a symbol", Template: "find", Script: "crashes.js"}
+	v := findView{sourcesDenied: r.who.NoSources}
+	p := &Page{Title: "Find a symbol", Template: "find", Scripts: []string{"files.js", "crashes.js"}}
 	err := fill(&v, p)
 	if errors.Is(err, catalog.ErrInvalid) {
-		v.Problem, p.Status, err = sentence(problemOf(err)), http.StatusBadRequest, nil
+		v.Problem, p.Status, err = sentence(message(err)), http.StatusBadRequest, nil
+	} else if err != nil && isForVisitor(err) && !r.exporting() { // the form keeps its input
+		v.Problem, p.Status, err = sentence(message(err)), statusOf(err), nil
 	}
 	if v.Result != nil && err == nil {
 		var s server
@@ -90,11 +96,6 @@ func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, erro
 	}
 	p.Content = v
 	return p, err
-}
-
-// problemOf returns the text of an error without the text of catalog.ErrInvalid.
-func problemOf(err error) string {
-	return strings.TrimSuffix(message(err), ": "+catalog.ErrInvalid.Error())
 }
 
 // findLinked looks up the keys and frames of an uploaded file, which link contains.
@@ -112,7 +113,12 @@ func (u *UI) findLinked(r request, link string, v *findView, p *Page) error {
 		found.Find = &report
 	}
 	if l.Crash != nil {
-		stacks, err := u.api.Symbolicate(ctx, choiceOf(r).apply(*l.Crash))
+		crash := choiceOf(r).apply(*l.Crash)
+		stacks, err := u.api.Symbolicate(ctx, crash)
+		if v.Improved = l.improvedModules(stacks); v.Improved != nil {
+			v.Choice = choiceOf(r)
+			stacks, err = u.api.Symbolicate(ctx, withoutGuesses(crash))
+		}
 		switch {
 		case err == nil:
 			found.Stacks = &stacks
@@ -143,6 +149,7 @@ func (v *findView) show(found api.FileStacks, l fileLink, choice buildChoice, p 
 		return
 	}
 	v.Crash = newCrashView(*found.Stacks)
+	v.Crash.SourcesDenied = v.sourcesDenied
 	v.Crash.Choice = newBuildForm(l, *found.Stacks, choice)
 	if found.Find != nil && found.Find.Modules != nil { // the result has the advice for all modules
 		v.Crash.Upstreams = nil
@@ -219,10 +226,12 @@ const maxQueryText = 1000
 // submitFind handles a form with a text or a file. It sends the file to the API while it arrives.
 func (u *UI) submitFind(w http.ResponseWriter, r *http.Request) {
 	in, err := readFindForm(r)
-	var found api.FileStacks
+	sent := postedFiles{name: in.name}
 	switch {
+	case in.body != nil && in.name == "":
+		sent.text, sent.found, err = u.readPaste(r.Context(), in.body)
 	case in.body != nil:
-		found, err = u.readFile(r.Context(), in.name, in.body)
+		sent.found, err = u.readFile(r.Context(), in.name, in.body)
 	case in.query != "":
 		http.Redirect(w, r, keyPath(in.query), http.StatusSeeOther)
 		return
@@ -230,7 +239,20 @@ func (u *UI) submitFind(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, findPath, http.StatusSeeOther)
 		return
 	}
-	u.showPosted(w, r, in.name, found, buildChoice{}, err)
+	u.showPosted(w, r, sent, err)
+}
+
+// readPaste is readFile for a pasted text. It also returns the text for the form, unless that is larger than maxForm.
+func (u *UI) readPaste(ctx context.Context, body io.Reader) (text string, found api.FileStacks, err error) {
+	start, err := io.ReadAll(io.LimitReader(body, maxForm))
+	if err != nil {
+		return "", found, incomplete(err)
+	}
+	if len(start) < maxForm {
+		text = string(start)
+	}
+	found, err = u.readFile(ctx, "", io.MultiReader(bytes.NewReader(start), body))
+	return text, found, err
 }
 
 // A findForm has either a short text, or a file or a long text. An empty form has neither.

@@ -28,6 +28,7 @@ type crashView struct {
 	Threads        []threadView
 	LeftOut        bool         // some threads or frames are not shown
 	Gaps           []render.Gap // of the visitor's own modules
+	MoreGaps       int          // that only the tables list
 	Behind         string       // reason why the stacks may be out of date
 	Choice         *buildForm   // nil if all modules of the visitor have ids
 
@@ -35,6 +36,7 @@ type crashView struct {
 
 	Inlined, Scanned, Guess, Folded, Unread bool // the marks that the page has to explain
 	NoSources                               bool // frames have lines, but no package has their source files
+	SourcesDenied                           bool // the visitor's token may not read source files
 }
 
 // A noteView is a note above the stacks. The details of a long one are collapsed, so that they don't push the frames off the screen.
@@ -176,6 +178,7 @@ func newCrashView(stacks api.Stacks) *crashView {
 	}
 	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor || foreign[g.Name] })
 	v.Gaps = own[:min(len(own), maxGaps)]
+	v.MoreGaps = len(own) - len(v.Gaps)
 	var hasLines, hasSources bool
 	rows := 0
 	for _, t := range c.Threads {

@@ -186,3 +186,22 @@ func TestStackTraceDominates(t *testing.T) {
 	found.Stacks.Modules = nil
 	wantPage(t, f.drop("crash.txt"), 200, `<details class="more">`, `!class="more" open`, `id="crashes"`)
 }
+
+func TestRejectedPasteIsKept(t *testing.T) {
+	f := crashAPI()
+	for _, failure := range []error{invalidFile("not a crash"), &api.Error{Status: 503, Code: api.CodeUnavailable, Message: "the node is busy"}} {
+		f.answers["POST /api/v1/symbolicate/file"] = failure
+		form := "--x\r\nContent-Disposition: form-data; name=\"q\"\r\n\r\nfirst line\nsecond line\r\n--x--"
+		wantPage(t, f.serve(post(findPath, multipartType, strings.NewReader(form))), statusOf(failure), `role="alert"`, ">first line\nsecond line</textarea>")
+	}
+}
+
+func TestAdviceBelowStacks(t *testing.T) {
+	f := crashAPI()
+	found := f.answers["POST /api/v1/symbolicate/file"].(api.FileStacks)
+	found.Stacks.Threads[1].Frames[0].Inlines = nil
+	found.Stacks.Modules[0].Why.Problem = render.NoBuildID
+	wantPage(t, f.drop("core"), 200, "<code>-Wl,--build-id</code>", "<code>--sources</code>")
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RoleReader, NoSources: true}
+	wantPage(t, f.drop("core"), 200, "Your token has no source access", "!--sources")
+}

@@ -28,6 +28,8 @@ type fileLink struct {
 	Crash     *api.Crash // without registers and memory; nil if the file has no stacks
 	CutStacks bool       // some threads or frames do not fit into the address
 	NoStacks  string     // as in api.FileStacks
+
+	Had map[api.Hex]moduleFiles // see filesByBase
 }
 
 const (
@@ -43,7 +45,7 @@ const (
 // linkOf returns the link for a file. If the link would be too long, linkOf omits the modules of vendors, which nobody has pushed, then
 // the last threads, and then the last modules.
 func linkOf(name string, found api.FileStacks) fileLink {
-	l := fileLink{Name: name, NoStacks: found.NoStacks}
+	l := fileLink{Name: name, NoStacks: found.NoStacks, Had: filesByBase(found)}
 	found.Crash = withoutMessages(found.Crash)
 	var report api.FileReport
 	if found.Find != nil {
@@ -57,7 +59,7 @@ func linkOf(name string, found api.FileStacks) fileLink {
 	for n := maxLinkFrames / 2; len(l.encode()) > maxLink && n >= minLinkFrames; n /= 2 {
 		l.Crash, l.CutStacks = firstFrames(found.Crash, n)
 	}
-	for n := minLinkFrames / 2; len(fileLink{Name: name, Crash: l.Crash}.encode()) > maxLink && n > 0; n /= 2 { // the report has very long names
+	for n := minLinkFrames / 2; len(fileLink{Name: name, Crash: l.Crash, Had: l.Had}.encode()) > maxLink && n > 0; n /= 2 { // the report has very long names
 		l.Crash, l.CutStacks = firstFrames(found.Crash, n)
 	}
 	for n := len(l.Subject.Modules); len(l.encode()) > maxLink && n > 0; n = len(l.Subject.Modules) {
@@ -83,7 +85,7 @@ func firstFrames(all *api.Crash, n int) (_ *api.Crash, cut bool) {
 	if all == nil {
 		return nil, false
 	}
-	c := &api.Crash{System: all.System, Info: all.Info, Notes: all.Notes}
+	c := &api.Crash{System: all.System, Info: all.Info, Notes: all.Notes, Unwound: all.Unwound}
 	indexes := map[int]int{-1: -1}
 	shorten := func(t api.CrashThread) api.CrashThread {
 		frames := slices.Clone(t.Frames[:min(len(t.Frames), n)])
@@ -172,6 +174,11 @@ func (l fileLink) encode() string {
 	if l.Crash != nil {
 		crash, _ := json.Marshal(l.Crash) // its types have no errors
 		line("c", string(crash))
+		for _, m := range l.Crash.Modules {
+			if files := l.Had[m.Base]; files != 0 {
+				line("h", fmt.Sprint(uint64(m.Base), files))
+			}
+		}
 	}
 	if l.CutStacks {
 		line("C", "")
@@ -227,6 +234,15 @@ func (l *fileLink) add(kind, text string) bool {
 		return err == nil
 	case "c":
 		return l.Crash == nil && strings.Count(text, "{") <= maxLinkKeys*4 && json.Unmarshal([]byte(text), &l.Crash) == nil
+	case "h":
+		var base api.Hex
+		var files moduleFiles
+		_, err := fmt.Sscan(text, &base, &files)
+		if l.Had == nil {
+			l.Had = map[api.Hex]moduleFiles{}
+		}
+		l.Had[base] = files
+		return err == nil
 	case "C":
 		l.CutStacks = true
 		return true

@@ -123,7 +123,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	l := lookup{render.Lookup{Name: nameOf(a.Query), Key: &a}}
 	r := &findResult{Mark: l.state().Mark, What: lackingHeadline(&a), Why: l.reason(), Next: l.advice(), Behind: a.Behind, key: strings.Join(a.Keys, " ")}
 	if a.IsServed() {
-		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, restart it, because it may have cached an earlier failed lookup. Then check its settings."
+		r.What, r.Next = "Nothing is missing. This server has "+l.Name+".", "If your debugger does not show the symbols, check its settings."
 		r.note(&a)
 		r.noteEmbedded(l.Name, &a)
 	}
@@ -147,7 +147,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 			}
 			finding := Cell{}
 			if len(f.Findings) > 0 {
-				finding = text(f.Findings[0].Label() + ": " + f.Findings[0].Message)
+				finding = proseCell(f.Findings[0].Label() + ": " + f.Findings[0].Message)
 			}
 			t.Rows = append(t.Rows, []Cell{text(f.Path), st, packageLink(f.Candidate.Package, f.Product, f.Version), stamp(f.At), text(strings.Join(f.Holders, ", ")), finding})
 		}
@@ -200,7 +200,7 @@ func lookupTable(id, caption, what string, rows []lookup) *Table {
 		if l.Key != nil && !l.Key.IsUnknownBuild() { // people would take the package of another build for the version that they debug
 			in = l.packageCell()
 		}
-		t.Rows = append(t.Rows, []Cell{l.module(), l.state(), text(l.reason()), text(l.advice()), in})
+		t.Rows = append(t.Rows, []Cell{l.module(), l.state(), proseCell(l.reason()), proseCell(l.advice()), in})
 	}
 	return t
 }

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -20,13 +21,16 @@ var templateFiles embed.FS
 // A Page is the content of a page. The layout adds the navigation.
 type Page struct {
 	Title    string
-	Template string  // templates/NAME.html
-	Status   int     // of the answer; 0 means 200
-	Script   string  // file in the directory static that only this page needs; may be empty
-	Notice   *notice // if it is nil, render shows the notice of the last action
+	Template string   // templates/NAME.html
+	Status   int      // of the answer; 0 means 200
+	Scripts  []string // files in the directory static that only this page needs
+	Live     int      // seconds after which the browser updates the whole page; 0 means never
+	Notice   *notice  // if it is nil, render shows the notice of the last action
 	Tables   []*Table
 	Embedded []embeddedExport // offered in the Export menu, along with the tables
 	Content  any              // .Content in the template
+
+	Revisions map[catalog.Section]catalog.Revision // set by withRevisions
 }
 
 // A view has the data for the layout.
@@ -52,6 +56,14 @@ func (v view) Input(action, field string) string {
 		return ""
 	}
 	return v.Notice.posted.FormValue(field)
+}
+
+// Selected reports whether a checkbox was checked in the form that was refused. Otherwise it returns preset.
+func (v view) Selected(action, field, value string, preset bool) bool {
+	if !v.Refused(action) {
+		return preset
+	}
+	return slices.Contains(v.Notice.posted.Form[field], value)
 }
 
 // InputOr is like Input, but returns the stored value unless the form was refused.
@@ -86,19 +98,6 @@ var templateFuncs = template.FuncMap{
 	"build":    newBuildView,
 }
 
-// prose returns HTML in which text between backticks is formatted as code.
-func prose(text string) template.HTML {
-	var b strings.Builder
-	for i, part := range strings.Split(text, "`") {
-		part = template.HTMLEscapeString(part)
-		if i%2 == 1 {
-			part = "<code>" + part + "</code>"
-		}
-		b.WriteString(part)
-	}
-	return template.HTML(b.String()) //nolint:gosec // every part is escaped
-}
-
 // parseTemplates returns one template per page, which includes the layout.
 func parseTemplates() map[string]*template.Template {
 	shared := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(templateFiles, "templates/layout.html", "templates/table.html", "templates/chart.html", "templates/guide.html",
@@ -126,7 +125,7 @@ func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p 
 	for _, table := range p.Tables {
 		table.link(r.URL)
 	}
-	if p.Notice == nil {
+	if p.Notice == nil && !fromScript(r) { // a live page in another tab must not take it
 		p.Notice = takeNotice(w, r)
 	}
 	if p.Notice != nil && p.Notice.Failed() {

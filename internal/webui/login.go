@@ -23,11 +23,13 @@ type login struct {
 	Claims []oidc.Claim // what the provider sent for a login that was refused
 }
 
-// loginPath returns the address of the login, which leads back to the requested page.
+// loginPath returns the address of the login, which leads back to the requested page, or to the page with the posted form.
 func loginPath(r *http.Request) string {
 	next := Root
 	if r.Method == http.MethodGet {
 		next = r.URL.RequestURI()
+	} else if form, err := url.Parse(r.Referer()); err == nil {
+		next = localPath(form.RequestURI())
 	}
 	return "/ui/login?" + url.Values{"next": {next}}.Encode()
 }

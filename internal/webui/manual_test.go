@@ -10,6 +10,7 @@ import (
 
 	"symkeep/docs"
 	"symkeep/internal/api"
+	"symkeep/internal/webui/manual"
 )
 
 func TestManualBeforeLogin(t *testing.T) {
@@ -90,6 +91,10 @@ func TestManualSearch(t *testing.T) {
 		if !slices.Contains(got, want) {
 			t.Errorf("Search(%q) = %q, want %s", query, got, want)
 		}
+	}
+	isAboutPins := func(r manual.Result) bool { return r.Heading.Anchor == "pins" }
+	if !slices.ContainsFunc(m.Search("How do I keep releases forever?", 3), isAboutPins) {
+		t.Error("the question how to keep releases does not find the section on pins")
 	}
 	wantPage(t, wellAPI().visit("GET", manualPath+"reference/push.md"), 200, `href="/ui/manual/start.md"`, `href="/ui/manual/reference/push.md" aria-current`)
 }

@@ -47,7 +47,7 @@ func (u *UI) missing(r request) (*Page, error) {
 	if v.More > 0 && q.Limit == 0 {
 		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}
-	tables := missingTables(r, m.Missing)
+	tables := missingTables(r, m)
 	if v.Nameless {
 		tables[0].Empty = "None of the missing files are known to be yours, but the unknown modules below might be."
 	}
@@ -65,7 +65,8 @@ func missesChart(days []api.MissesOfDay) Chart {
 
 // missingTables returns one table with the files of products that are pushed to this cluster, and one with
 // all others. Exports have more columns.
-func missingTables(r request, all []api.MissingSymbol) []*Table {
+func missingTables(r request, list api.MissingSymbols) []*Table {
+	all := list.Missing
 	own := &Table{ID: "own", Caption: "Your products", Empty: "No files are missing for your products.",
 		Columns: []string{"Module", "Requests", "Last", "Why", "Package"}}
 	others := &Table{ID: "others", Caption: "Other modules", Empty: "No other files are missing.",
@@ -86,6 +87,7 @@ func missingTables(r request, all []api.MissingSymbol) []*Table {
 		row := []Cell{l.module(), text(missingFile[m.Role]), text(m.ID), number(m.Count), stamp(m.First), stamp(m.Last), text(l.reason()), text(l.advice()), l.packageCell()}
 		if !r.exporting() {
 			row = missingRow(m, l)[:len(t.Columns)]
+			row[0] = withIgnoreState(r, row[0], m, list.Ignored)
 		}
 		t.Rows = append(t.Rows, row)
 	}
@@ -93,7 +95,7 @@ func missingTables(r request, all []api.MissingSymbol) []*Table {
 }
 
 func missingLookup(m api.MissingSymbol) lookup {
-	return lookup{render.Lookup{Name: cmp.Or(m.Module, "unknown"), Role: m.Role, Key: &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}}}
+	return lookup{render.Lookup{Name: cmp.Or(m.Module, namelessModule), Role: m.Role, Key: &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}}}
 }
 
 // missingRow returns a row for the page, which has fewer columns than an export.
@@ -108,17 +110,3 @@ func missingRow(m api.MissingSymbol, l lookup) []Cell {
 }
 
 var missingFile = map[api.KeyRole]string{api.KeyImage: "program", api.KeyDebug: "debug information", api.KeySym: "Breakpad text"}
-
-// ignoreModules changes which names the page omits.
-func (u *UI) ignoreModules(r request) (outcome, error) {
-	var req api.IgnoreRequest
-	o := outcome{Next: "/ui/missing"}
-	if name := r.param("add"); name != "" {
-		req.Add, o.Text = []string{name}, "The list now ignores "+name+"."
-	}
-	if name := r.param("remove"); name != "" {
-		req.Remove, o.Text = []string{name}, "The list no longer ignores "+name+"."
-	}
-	_, err := u.api.IgnoreModules(r.Context(), req)
-	return o, err
-}

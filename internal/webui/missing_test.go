@@ -60,7 +60,8 @@ func TestMissingPage(t *testing.T) {
 		},
 		Total: 3, Days: []api.MissesOfDay{{Day: "2026-12-22", Count: 7}, {Day: "2026-12-23", Count: 1228}}, Ignored: []string{"driver*.pdb"}, Silent: []string{"n2"},
 	}
-	answers := map[string]any{"/api/v1/whoami": api.Identity{Role: catalog.RoleOperator}, "/api/v1/missing": answer, "/api/v1/missing/ignore": api.IgnoredModules{}}
+	answers := map[string]any{"/api/v1/whoami": api.Identity{Role: catalog.RoleOperator}, "/api/v1/missing": answer, "/api/v1/missing/ignore": api.IgnoredModules{},
+		"/api/v1/cluster/revisions": api.Revisions{}}
 	u, last := answering(t, answers)
 	status, page := load(u, "GET", "/ui/missing?name=a%3C&since=2026-12-01", nil)
 	if status != 200 || *last != "name=a%3C&since=2026-12-01" {
@@ -80,7 +81,7 @@ func TestMissingPage(t *testing.T) {
 	if _, csv := load(u, "GET", "/ui/missing?export=csv&table=own", nil); !strings.Contains(csv, "app.pdb,debug information,ABC1,1234,2026-12-23T01:02:03Z") || *last != "limit=1000" {
 		t.Errorf("export of %s = %s", *last, csv)
 	}
-	if status, to := load(u, "POST", "/ui/missing/ignore", url.Values{"add": {" x.pdb "}}); status != 303 || to != "/ui/missing" || *last != `{"add":["x.pdb"]}` {
+	if status, to := load(u, "POST", "/ui/missing/ignore", url.Values{"add": {" app.pdb "}}); status != 303 || to != "/ui/missing" || *last != `{"add":["app.pdb"]}` {
 		t.Errorf("ignore = %d, %s, the node got %s", status, to, *last)
 	}
 	if status, page := load(u, "GET", "/ui/missing?until=yesterday", nil); status != 400 || !strings.Contains(page, "2026-12-31") {

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"encoding/json"
 	"slices"
 
 	"symkeep/internal/catalog"
@@ -42,10 +43,8 @@ func (f notifyRuleForm) Events() []eventChoice {
 		{catalog.OutcomeGood, "any package passes validation", false},
 		{catalog.OutcomeAlarm, "an alarm is raised or cleared", false},
 	}
-	if f.Page.Refused(f.Action) {
-		for i, e := range events {
-			events[i].Checked = slices.Contains(f.Page.Notice.posted.Form["on"], string(e.Outcome))
-		}
+	for i, e := range events {
+		events[i].Checked = f.Page.Selected(f.Action, "on", string(e.Outcome), e.Checked)
 	}
 	return events
 }
@@ -65,35 +64,42 @@ func (u *UI) addWebhook(r request) (outcome, error) {
 	})
 }
 
-// addNotifyRule completes a rule with the fields that both forms share, and saves it. It never replaces an existing rule, which
-// might use settings that the forms do not show.
+// addNotifyRule completes a rule with the fields that both forms share, and saves it.
 func (u *UI) addNotifyRule(r request, rule catalog.NotifyRule) (outcome, error) {
 	rule.Name = r.param("name")
 	for _, event := range r.Form["on"] {
 		rule.On = append(rule.On, catalog.Outcome(event))
 	}
-	o := outcome{Next: notificationsPath, notice: notice{Text: "Added the rule " + rule.Name + "."}}
+	o := outcome{Next: notificationsPath}
 	if err := rule.Select([]string{r.param("product")}, []string{r.param("branch")}); err != nil {
 		return o, badInput("%s", ruleError(err))
 	}
 	if len(rule.On) == 0 {
 		return o, badInput("Select at least one event to be notified about.")
 	}
+	return u.saveNewRule(r, rule)
+}
+
+// restoreNotifyRule undoes removeNotifyRule.
+func (u *UI) restoreNotifyRule(r request) (outcome, error) {
+	var rule catalog.NotifyRule
+	if err := json.Unmarshal([]byte(r.FormValue("rule")), &rule); err != nil {
+		return outcome{Next: notificationsPath}, badInput("The form does not contain a rule.")
+	}
+	return u.saveNewRule(r, rule)
+}
+
+// saveNewRule never replaces an existing rule, which might use settings that the forms do not show.
+func (u *UI) saveNewRule(r request, rule catalog.NotifyRule) (outcome, error) {
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Added the rule " + rule.Name + "."}}
 	stored, err := u.api.NotifyRules(r.Context())
 	if err != nil {
 		return o, err
 	}
 	if slices.ContainsFunc(stored.Rules, func(other catalog.NotifyRule) bool { return other.Name == rule.Name }) {
-		return o, badInput("A rule named %.80q already exists. Choose another name. To correct that rule and keep its queued messages, use symkeep notify set.", rule.Name)
+		return o, badInput("A rule named %.80q already exists. Choose another name. To correct that rule and keep its queued messages, use `symkeep notify set`.", rule.Name)
 	}
 	saved, err := u.api.SetNotifyRule(r.Context(), rule)
-	o.Text += warningSentences(saved.Warnings)
+	o.Warnings = saved.Warnings
 	return o, err
-}
-
-func warningSentences(warnings []string) (text string) {
-	for _, warning := range warnings {
-		text += " " + sentence(warning)
-	}
-	return text
 }

@@ -2,8 +2,6 @@ package webui
 
 import (
 	"cmp"
-	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -58,7 +56,7 @@ func queueTable(notices []api.QueuedNotice) *Table {
 	t := &Table{ID: "queue", Caption: "Queue", Columns: []string{"About", "State", "Since", "Attempts", "Last error"}, Empty: "No notifications are queued."}
 	t.ExportOnly = []string{"Attempts"} // it omits attempts that did not reach the server, so it can be 0 next to an error
 	for _, n := range notices {
-		about, status, problem := text(n.About), Cell{Text: "waiting", Data: string(n.State), Mark: "warn"}, text(n.Error)
+		about, status, problem := text(n.About), Cell{Text: "waiting", Data: string(n.State), Mark: "warn"}, proseCell(n.Error)
 		if n.Package != "" {
 			about.Link = packagePath(n.Package)
 		}
@@ -74,12 +72,18 @@ func queueTable(notices []api.QueuedNotice) *Table {
 }
 
 func (u *UI) retryNotifications(r request) (outcome, error) {
+	o := outcome{Next: notificationsPath}
 	got, err := u.api.RetryNotices(r.Context(), api.NotifyRetryRequest{})
-	return outcome{Next: notificationsPath, notice: notice{Text: "Retrying " + render.Count(got.Retried, "notification") + " now."}}, err
+	if err == nil && got.Retried == 0 {
+		err = badInput("No notifications are waiting for a retry any more.")
+	}
+	o.Text = "Retrying " + render.Count(got.Retried, "notification") + " now."
+	return o, err
 }
 
-func (u *UI) setMail(r request) (outcome, error) {
-	o := outcome{Next: notificationsPath, notice: notice{Text: "Saved the email settings. Send a test to check that email is delivered."}}
+// submitMail saves the form even if the visitor asks for a test, so that the test uses the recipients that the visitor sees.
+func (u *UI) submitMail(r request) (outcome, error) {
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Saved the email settings."}}
 	if err := cmp.Or(r.requireField("from"), r.requireField("to")); err != nil {
 		return o, err
 	}
@@ -87,54 +91,63 @@ func (u *UI) setMail(r request) (outcome, error) {
 		return o, badInput("Enter a sender address that your SMTP relay accepts.")
 	}
 	mail, err := u.api.SetMail(r.Context(), api.MailRequest{From: new(r.param("from")), To: new(r.list("to"))})
-	if len(mail.To) == 0 && !mail.HasAlarmRule {
-		o.Text = "Saved the email settings. No one will be notified about alarms."
-	}
-	return o, err
-}
-
-// submitMail saves the form even if the visitor asks for a test, so that the test uses the recipients that the visitor sees.
-func (u *UI) submitMail(r request) (outcome, error) {
-	if o, err := u.setMail(r); err != nil || !r.Form.Has("test") {
+	switch {
+	case err != nil:
 		return o, err
-	}
-	o, err := u.testNotifications(r)
-	if failed, ok := errors.AsType[*api.Error](err); ok {
-		failed.Message = "Saved the email settings. " + failed.Message
-	}
-	o.Text = "Saved the email settings. " + o.Text
-	return o, err
-}
-
-// testNotifications sends test messages for all rules and the recipients of alarms.
-func (u *UI) testNotifications(r request) (outcome, error) {
-	o := outcome{Next: notificationsPath}
-	rules, err := u.api.NotifyRules(r.Context())
-	if err != nil {
-		return o, err
-	}
-	got, err := u.api.TestNotify(r.Context(), api.NotifyTestRequest{})
-	if err != nil {
-		return o, err
-	}
-	var results []string
-	failed := len(got.Results) == 0
-	for _, result := range got.Results {
-		if slices.ContainsFunc(rules.Rules, func(rule catalog.NotifyRule) bool { return rule.SetsStatus() && result.Target == "rule "+rule.Name }) {
-			results = append(results, result.Target+": not tested, because a commit status needs a package")
-			continue
+	case r.Form.Has("test"):
+		if err := u.sendTest(r, &o.notice); err != nil {
+			o.Errors = append(o.Errors, "No test was sent: "+message(err))
 		}
-		results, failed = append(results, result.Target+": "+cmp.Or(result.Error, "sent")), failed || result.Error != ""
-	}
-	o.Text = "Test results from node " + got.Node + " – " + cmp.Or(strings.Join(results, "; "), "no recipients are configured") + "." + warningSentences(got.Warnings)
-	if failed {
-		return o, &api.Error{Status: http.StatusConflict, Message: o.Text}
+	case len(mail.To) > 0:
+		o.Text += " Send a test to check that email is delivered."
 	}
 	return o, nil
 }
 
+// sendTest sends test messages for all rules and the recipients of alarms, and adds the results to a notice.
+func (u *UI) sendTest(r request, n *notice) error {
+	rules, err := u.api.NotifyRules(r.Context())
+	if err != nil {
+		return err
+	}
+	got, err := u.api.TestNotify(r.Context(), api.NotifyTestRequest{})
+	if err != nil {
+		return err
+	}
+	if len(got.Results) == 0 {
+		return badInput("there are no recipients and no rules")
+	}
+	var sent []string
+	for _, result := range got.Results {
+		setsStatus := slices.ContainsFunc(rules.Rules, func(rule catalog.NotifyRule) bool { return rule.SetsStatus() && result.Target == "rule "+rule.Name })
+		switch {
+		case setsStatus:
+			n.Warnings = append(n.Warnings, "The "+result.Target+" was not tested, because a commit status needs a package.")
+		case result.Error != "":
+			n.Errors = append(n.Errors, "Node "+got.Node+" could not send a test to "+result.Target+": "+result.Error)
+		default:
+			sent = append(sent, result.Target)
+		}
+	}
+	if sent != nil {
+		n.Text += " Node " + got.Node + " sent a test to " + strings.Join(sent, "; ") + "."
+	}
+	n.Warnings = append(n.Warnings, got.Warnings...)
+	return nil
+}
+
 func (u *UI) removeNotifyRule(r request) (outcome, error) {
 	name := r.FormValue("name")
-	_, err := u.api.RemoveNotifyRule(r.Context(), api.RemoveNotifyRuleRequest{Name: name})
-	return outcome{Next: notificationsPath, notice: notice{Text: "Removed the rule " + name + "."}}, err
+	o := outcome{Next: notificationsPath, notice: notice{Text: "Removed the rule " + name + "."}}
+	stored, err := u.api.NotifyRules(r.Context())
+	if err != nil {
+		return o, err
+	}
+	if _, err := u.api.RemoveNotifyRule(r.Context(), api.RemoveNotifyRuleRequest{Name: name}); err != nil {
+		return o, err
+	}
+	if at := slices.IndexFunc(stored.Rules, func(rule catalog.NotifyRule) bool { return rule.Name == name }); at >= 0 {
+		o.Undo = undoWithJSON(notificationsPath+"/restore", "rule", stored.Rules[at])
+	}
+	return o, nil
 }

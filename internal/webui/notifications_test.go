@@ -25,11 +25,10 @@ func TestSettingForms(t *testing.T) {
 		text, sent string
 	}{
 		{"notifications/mail", `from=a@x.org&to="Ops, all" <b@x.org>, c@x.org,`, 200, "Saved the email", `mail {"from":"a@x.org","to":["\"Ops, all\" \u003cb@x.org\u003e","c@x.org"]}`},
-		{"notifications/mail", "from=&to=", 200, "No one will be notified", `mail {"from":"","to":[]}`},
+		{"notifications/mail", "from=&to=", 200, "No one is notified", `mail {"from":"","to":[]}`},
 		{"notifications/mail", "from=a@x.org", 400, `name="from" value="a@x.org"`, ""},
-		{"notifications/test", "", 409, "b@x.org: sent; c@x.org: 550", "notify/test {}"},
 		{"notifications/add", "name=new&on=failed&to=author", 200, "Added the", `notify {"name":"new","on":["failed"],"to":["author"]}`},
-		{"notifications/mail", "from=a@x.org&to=b@x.org&test=1", 409, "Saved the email settings. Test results", `mail {"from":"a@x.org","to":["b@x.org"]}`},
+		{"notifications/mail", "from=a@x.org&to=b@x.org&test=1", 200, "could not send a test to c@x.org: 550", `mail {"from":"a@x.org","to":["b@x.org"]}`},
 		{"notifications/add", "name=new&on=failed&to=author&product=all&branch=All", 200, "Added the", `notify {"name":"new","on":["failed"],"to":["author"]}`},
 		{"notifications/add", "name=new&on=failed&to=author&product=web,+tool&branch=main", 200, "Added the", `"branch":"main","on":["failed"],"to":["author"],"products":["web","tool"]`},
 		{"notifications/add", "name=new&on=failed&to=author&product=all,web", 400, "all cannot be part of a list", ""},

@@ -13,7 +13,6 @@ import (
 type overviewView struct {
 	Attention attention
 	Checking  bool               // an answer for Attention has not arrived yet
-	Partial   bool               // some data is still missing
 	Cluster   *api.ClusterStatus // nil if the other nodes have not answered in time
 	Disk      string
 	Start     *builds // how to push; nil if there are packages
@@ -27,11 +26,24 @@ type overviewView struct {
 // nodesTime is how long the first page waits for answers of other nodes.
 const nodesTime = 100 * time.Millisecond
 
+// refreshNodesTime replaces nodesTime when the page updates itself, because nobody is waiting then.
+const refreshNodesTime = 5 * time.Second
+
+// Seconds between the updates of a live page.
+const (
+	liveBusy    = 3 // its content is about to change
+	liveSettled = 30
+)
+
 // overviewProducts is the number of products whose storage the first page shows.
 const overviewProducts = 8
 
 func (u *UI) overview(r request) (*Page, error) {
-	waitCtx, cancel := context.WithTimeout(r.Context(), u.nodesTime)
+	wait := u.nodesTime
+	if fromScript(r.Request) {
+		wait = max(wait, refreshNodesTime)
+	}
+	waitCtx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	cluster := u.lastCluster.request(r.Context(), u.api.Cluster)
 	failures := u.lastFailures.request(r.Context(), u.api.UnfixedFailures)
@@ -107,7 +119,11 @@ func (u *UI) overview(r request) (*Page, error) {
 		v.DiskChart = newDiskChart(*h, time.Now())
 	}
 	stillLoading := v.Checking || use == nil || h == nil || sums.At.IsZero()
-	v.Partial = stillLoading || v.Attention.Backup.Restore != nil || v.Start != nil
+	mayBeCached := !fromScript(r.Request)
+	live := liveSettled
+	if stillLoading || mayBeCached || v.Attention.Backup.Restore != nil || v.Start != nil {
+		live = liveBusy
+	}
 	latest, storage := packageTable(r, list.Packages), productTable(nil)
 	if use != nil {
 		storage = productTable(use.Products)
@@ -117,7 +133,7 @@ func (u *UI) overview(r request) (*Page, error) {
 	}
 	latest.ID, latest.Caption = "latest", "Latest packages"
 	storage.ID, storage.Caption = "storage", "Storage by product"
-	return &Page{Title: "Overview", Template: "overview", Tables: []*Table{latest, storage}, Content: v}, nil
+	return &Page{Title: "Overview", Template: "overview", Live: live, Tables: []*Table{latest, storage}, Content: v}, nil
 }
 
 // counted describes the age of numbers that the node counts in the background. It is empty if they are up to date.

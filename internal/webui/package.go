@@ -99,7 +99,11 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	if len(st.Platforms) > 0 {
 		title += " (" + strings.Join(st.Platforms, ", ") + ")"
 	}
-	return &Page{Title: title, Template: "package", Tables: []*Table{findings, files}, Content: v}, nil
+	p := &Page{Title: title, Template: "package", Tables: []*Table{findings, files}, Content: v}
+	if v.Running() {
+		p.Live = liveBusy
+	}
+	return p, nil
 }
 
 // A findingGroup has the findings with one code.
@@ -198,7 +202,7 @@ func (u *UI) deletePackage(r request) (outcome, error) {
 		return outcome{Next: "/ui/packages/delete?" + url.Values{"package": {string(id)}, "reason": {r.param("reason")}}.Encode()}, nil
 	}
 	if err = u.api.Delete(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")}); err == nil {
-		o.Undo = string(id)
+		o.Undo = undeleteForm([]string{string(id)})
 	}
 	return o, err
 }
@@ -235,5 +239,11 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 		o.Text = "Unpinned the package."
 		return o, u.api.Unpin(r.Context(), id)
 	}
-	return o, u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
+	if err := u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")}); err != nil {
+		return o, err
+	}
+	if p, err := u.api.Package(r.Context(), id, 0); err == nil && p.Unpinned {
+		o.Warnings = []string{"The package has not returned to its release. To bring it back, pin the version on its own page."}
+	}
+	return o, nil
 }

@@ -56,6 +56,13 @@ func (f *fakeAPI) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
+// wasAsked reports whether a request began with a text.
+func (f *fakeAPI) wasAsked(start string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.ContainsFunc(f.asked, func(s string) bool { return strings.HasPrefix(s, start) })
+}
+
 // visit returns the answer to a request of a browser.
 func (f *fakeAPI) visit(method, target string) *httptest.ResponseRecorder {
 	return f.serve(httptest.NewRequest(method, target, nil))
@@ -232,7 +239,7 @@ func TestRetryPackages(t *testing.T) {
 			t.Errorf("the plan lacks %q: %s", want, body)
 		}
 	}
-	w := f.visit("POST", target)
+	w := f.visit("POST", target+"&packages="+attribute(t, f.visit("GET", target), `name="packages" value="(.*?)"`))
 	if last := f.asked[len(f.asked)-1]; w.Code != http.StatusSeeOther || last != "POST /api/v1/packages/"+string(pageID)+"/retry" {
 		t.Errorf("POST = %d after %s", w.Code, last)
 	}
@@ -261,8 +268,8 @@ func TestDeletePackages(t *testing.T) {
 		t.Errorf("the page asks %s", asked)
 	}
 	w := f.visit("POST", target+"&reason=old&packages="+string(pageID))
-	if last := f.asked[len(f.asked)-1]; w.Code != http.StatusSeeOther || last != "POST /api/v1/packages/"+string(pageID)+`/delete {"reason":"old","unless_protected":true}` {
-		t.Errorf("POST = %d after %s", w.Code, last)
+	if w.Code != http.StatusOK || !f.wasAsked("POST /api/v1/packages/"+string(pageID)+`/delete {"reason":"old","unless_protected":true}`) {
+		t.Errorf("POST = %d after %q", w.Code, f.asked)
 	}
 	if w := f.visit("POST", target+"&packages=all"); w.Code != http.StatusBadRequest {
 		t.Errorf("POST without an id = %d, want 400", w.Code)
@@ -295,9 +302,9 @@ func TestPackageActions(t *testing.T) {
 				continue
 			}
 			got = append(got, action)
-			w := f.visit("POST", path+"?reason=old")
-			if last := f.asked[len(f.asked)-1]; w.Code != http.StatusSeeOther || !strings.HasPrefix(last, "POST /api/v1/packages/"+string(pageID)+"/"+action) {
-				t.Errorf("POST %s = %d after %s", path, w.Code, last)
+			w := f.submit(path, "reason=old")
+			if w.Code != http.StatusOK || !f.wasAsked("POST /api/v1/packages/"+string(pageID)+"/"+action) {
+				t.Errorf("POST %s = %d after %q", path, w.Code, f.asked)
 			}
 		}
 		if strings.Join(got, " ") != tt.want {

@@ -53,6 +53,7 @@ type packagesView struct {
 	Listed             int
 	Paged              bool   // other pages have more packages
 	Retry              string // address of the page that validates failed packages again; empty if none is listed
+	Undelete           string // address of the page that restores deleted packages; empty unless only those are listed
 	Delete             string // address of the page that deletes the selected packages; empty without filters
 }
 
@@ -80,6 +81,9 @@ func (u *UI) packages(r request) (*Page, error) {
 	all.Del("before") // the links apply to all pages of the list
 	if f.State == catalog.StateFailed && v.Listed > 0 {
 		v.Retry = "/ui/packages/retry?" + all.Encode()
+	}
+	if f.State == catalog.StateTrashed && v.Listed > 0 {
+		v.Undelete = undeletePath + "?" + all.Encode()
 	}
 	if q.Narrows() && slices.ContainsFunc(list.Packages, api.ChangeDelete.Affects) {
 		v.Delete = "/ui/packages/delete?" + all.Encode()

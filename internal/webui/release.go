@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -19,10 +20,15 @@ type releaseView struct {
 	MoreProblems, MoreMinor int    // entries that are not shown
 	Count, Mixed            string // of gaps and of commits
 
+	TakenOut []catalog.PackageID // of the pinned release, by unpinning them
+
 	MayPush     bool
 	MayAccept   bool // the visitor may accept gaps and withdraw acceptances
 	AcceptAll   *acceptForm
 	Acceptances []acceptanceView
+
+	checksums     []string   // of all accept forms
+	refusedAccept url.Values // the input of the one that was refused
 }
 
 // WithLines returns a text such as "2 of 5" if some programs lack lines, or else "".
@@ -71,6 +77,7 @@ func releaseRequest(r request) api.ReleaseRequest {
 func (u *UI) release(r request) (*Page, error) {
 	q := releaseRequest(r)
 	v := &releaseView{Previous: q.Previous, Ignore: r.param("ignore"), MayPush: r.mayChange(q.Product)}
+	v.refusedAccept = refusedAcceptForm(r)
 	v.MayAccept = r.who.Grant().MayDestroy(q.Product)
 	v.Product, v.Version = q.Product, q.Version
 	p := &Page{Title: q.Product + " " + q.Version, Template: "release", Content: v}
@@ -83,6 +90,7 @@ func (u *UI) release(r request) (*Page, error) {
 		return p, err
 	}
 	v.Release, v.Command, v.Count, v.Mixed = checked, checkCommand(q), render.GapCount(checked), render.Commits(checked)
+	v.TakenOut = u.takenOut(r, checked)
 	v.Problems, v.MoreProblems = v.gapViews(checked.Gaps)
 	v.Minor, v.MoreMinor = v.gapViews(checked.Notes)
 	v.AcceptAll, v.Acceptances = v.acceptForm(checked.Gaps), acceptanceViews(stored.Acceptances)

@@ -3,6 +3,7 @@ package webui
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/url"
 	"slices"
 
 	"symkeep/internal/api"
@@ -17,22 +18,45 @@ type acceptForm struct {
 	Sum  string
 }
 
+// Refused returns the input of the last attempt to accept these gaps, or nil. If the gaps have changed since, it belongs to all forms.
+func (f acceptForm) Refused() url.Values {
+	refused := f.Page.refusedAccept
+	if refused.Get("gaps") == f.Sum || !slices.Contains(f.Page.checksums, refused.Get("gaps")) {
+		return refused
+	}
+	return nil
+}
+
+// refusedAcceptForm returns the input of an acceptForm if the page shows its error.
+func refusedAcceptForm(r request) url.Values {
+	if n, ok := r.Context().Value(noticeKey{}).(*notice); ok && n.posted != nil && n.posted.Form.Has("gaps") {
+		return n.posted.Form
+	}
+	return nil
+}
+
 // acceptForm returns the form for the gaps, or nil if the visitor cannot accept any of them.
 func (v *releaseView) acceptForm(gaps []api.ReleaseGap) *acceptForm {
 	if !v.MayAccept || !slices.ContainsFunc(gaps, api.ReleaseGap.Acceptable) {
 		return nil
 	}
-	return &acceptForm{v, gapsChecksum(gaps)}
+	form := &acceptForm{v, checksum(gaps)}
+	v.checksums = append(v.checksums, form.Sum)
+	return form
 }
 
-func gapsChecksum(gaps []api.ReleaseGap) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, gaps)))
+// checksum identifies a list that a page has shown.
+func checksum[T any](shown []T) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, shown)))
 }
 
 // acceptGaps accepts either the gaps of an acceptForm or all gaps that match a pattern.
 func (u *UI) acceptGaps(r request) (outcome, error) {
 	check := releaseRequest(r)
 	o := outcome{Next: releasePath(check.Product, check.Version)}
+	if check.Previous != "" || check.Ignore != nil {
+		o.Back = o.Next + "&" + url.Values{"previous": {check.Previous}, "ignore": {r.param("ignore")}}.Encode()
+	}
 	q := api.AcceptRequest{Product: check.Product, Reason: r.param("reason")}
 	if sum := r.param("gaps"); sum == "" {
 		q.Patterns = []string{r.param("pattern")}
@@ -42,7 +66,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 			return o, err
 		}
 		entries := append(render.GapEntries(checked.Gaps), render.GapEntry{Gaps: checked.Gaps}) // the last entry is for "Accept all"
-		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return gapsChecksum(e.Gaps) == sum })
+		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return checksum(e.Gaps) == sum })
 		if at < 0 {
 			return o, badInput("Nothing was accepted, because the gaps have changed since the page was loaded. Review them and try again.")
 		}
@@ -55,7 +79,11 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		o.Text += " " + stored.Reach
 	}
 	for _, m := range stored.Matches {
-		o.Text += " " + render.PatternMatches(m, stored.Checked)
+		if m.Gaps == 0 {
+			o.Warnings = append(o.Warnings, render.PatternMatches(m, stored.Checked))
+		} else {
+			o.Text += " " + render.PatternMatches(m, stored.Checked)
+		}
 	}
 	return o, err
 }
@@ -68,8 +96,18 @@ func (u *UI) withdrawAcceptance(r request) (outcome, error) {
 	}
 	removed, err := u.api.WithdrawAcceptances(r.Context(), q)
 	o := outcome{Next: releasePath(q.Product, r.FormValue("version"))}
+	if err != nil {
+		return o, err
+	}
+	if len(removed.Acceptances) == 0 {
+		return o, badInput("Someone has already withdrawn this acceptance.")
+	}
 	o.Text = "Withdrew " + render.Count(len(removed.Acceptances), "acceptance") + "."
-	return o, err
+	if a := removed.Acceptances[0]; a.Version == "" { // the page of a version offers its own gaps again
+		fields := map[string]string{"product": q.Product, "version": r.FormValue("version"), "pattern": a.Pattern, "reason": a.Reason}
+		o.Undo = &undoForm{releasesPath + "/accept", fields}
+	}
+	return o, nil
 }
 
 // An acceptanceView is a row in the list of accepted gaps. If a version has many acceptances, one row summarizes them all.

@@ -15,6 +15,31 @@ func (v releaseView) Pin() string {
 	return render.Pins(pins)
 }
 
+// CanPin reports whether pinning the version would protect more packages, or bring some back into the release.
+func (v releaseView) CanPin() bool {
+	return len(v.TakenOut) > 0 || !v.PinnedRelease && len(v.Unpinned) > 0
+}
+
+// takenOut returns the good packages that someone has unpinned from a pinned release. The check does not list them.
+func (u *UI) takenOut(r request, checked api.Release) (ids []catalog.PackageID) {
+	const maxLookups = 200
+	if !checked.PinnedRelease {
+		return nil
+	}
+	unlisted := slices.DeleteFunc(slices.Concat(checked.Unpinned, checked.Pinned), func(id catalog.PackageID) bool {
+		return slices.ContainsFunc(checked.Packages, func(p catalog.Package) bool { return p.ID == id })
+	})
+	for _, id := range unlisted[:min(len(unlisted), maxLookups)] {
+		if p, err := u.api.Package(r.Context(), id, 0); err == nil && p.Unpinned {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// PinsChecksum identifies the pinned packages that the page is based on.
+func (v releaseView) PinsChecksum() string { return checksum(v.Pinned) }
+
 // Inheritance says how much the inherited records keep. It is empty if they keep nothing.
 func (v releaseView) Inheritance() string {
 	if v.Inherited.Packages == 0 {
@@ -36,6 +61,7 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 	case len(checked.Pinned)+len(checked.Unpinned) == 0:
 		return o, badInput("Nothing was pinned, because this version has no good package.")
 	}
+	wasWhole := checked.PinnedRelease && u.takenOut(r, checked) == nil
 	pinned, err := u.api.PinRelease(r.Context(), api.PinReleaseRequest{Product: q.Product, Version: q.Version, Reason: r.param("reason")})
 	if err != nil {
 		return o, err
@@ -47,13 +73,44 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 	if i := slices.IndexFunc(packages, isLeftOut); i >= 0 {
 		return o, badInput("The good packages are pinned, but package %s is not, because it has no verdict yet. Pin the version again once it has one.", packages[i].ID)
 	}
-	o.Text = "Pinned " + render.Count(len(checked.Unpinned), "package") + "."
-	if len(checked.Unpinned) == 0 {
+	newlyPinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return p.Pin == "" || !slices.Contains(checked.Unpinned, p.ID) })
+	switch {
+	case len(newlyPinned) > 0:
+		o.Text = "Pinned " + render.Count(len(newlyPinned), "package") + "."
+	case wasWhole:
 		o.Text = "This version was already pinned."
+	default:
+		o.Text = "Pinned the release."
 	}
-	for _, warning := range pinned.Warnings {
-		o.Text += " Note that " + warning + "."
+	o.Warnings = pinned.Warnings
+	return o, nil
+}
+
+// unpinRelease unpins all packages of a version, unless its pins have changed since the page was loaded.
+func (u *UI) unpinRelease(r request) (outcome, error) {
+	q := releaseRequest(r)
+	o := outcome{Next: releasePath(q.Product, q.Version)}
+	checked, err := u.api.CheckRelease(r.Context(), q)
+	if err != nil {
+		return o, err
 	}
+	if checksum(checked.Pinned) != r.param("pins") {
+		return o, badInput("Nothing was unpinned, because the pinned packages have changed since the page was loaded. Review them and try again.")
+	}
+	packages, err := u.api.PackagesOfVersion(r.Context(), q.Product, q.Version)
+	if err != nil {
+		return o, err
+	}
+	pinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return !api.ChangeUnpin.Affects(p) })
+	if len(pinned) == 0 {
+		return o, badInput("This version has no pinned package.")
+	}
+	for _, p := range pinned {
+		if err := u.api.Unpin(r.Context(), p.ID); err != nil {
+			return o, err
+		}
+	}
+	o.Text = "Unpinned " + render.Count(len(pinned), "package") + "."
 	return o, nil
 }
 

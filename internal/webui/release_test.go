@@ -19,10 +19,10 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
-		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", "Windows x64: No PDB", gapsChecksum(gaps), "Accepted by nightly", "Withdraw")
+		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", "Windows x64: No PDB", checksum(gaps), "Accepted by nightly", "Withdraw")
 	const form = "product=shop&version=2&gaps="
-	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps[:1])), 400, "the gaps have changed")
-	wantPage(t, f.submit("/ui/releases/accept", form+gapsChecksum(gaps)), 200, "acceptances for shop")
+	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps[:1])), 400, "the gaps have changed")
+	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps)), 200, "acceptances for shop")
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "available for 1 of 3 pushed binaries", "!every pushed")
 }
@@ -46,13 +46,14 @@ func TestPinOnReleasePage(t *testing.T) {
 	// The check lists only the newest packages, so it does not show an older push that is still running.
 	running := catalog.Package{ID: "D", Product: "shop", Version: "12", State: catalog.StateCommitted}
 	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running}}
-	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
+	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned the release.")
 	running.Version = "v2"
 	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running}}
 	wantPage(t, f.submit("/ui/releases/pin", form), 400, "package D is not")
 	running.Pin = "part of the release"
-	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running}}
-	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 2 packages")
+	pinned := catalog.Package{ID: release.Unpinned[0], Product: "shop", Version: "2", State: catalog.StateGood, Pin: "pinned"}
+	f.answers[list] = api.PackagesPage{Packages: []catalog.Package{running, pinned}}
+	wantPage(t, f.submit("/ui/releases/pin", form), 200, "Pinned 1 package.") // the other one may be a pull request
 	release.Behind = "no leader"
 	f.answers[check] = release
 	wantPage(t, f.submit("/ui/releases/pin", form), 400, "Nothing was pinned")

@@ -160,9 +160,7 @@ func (r *ruleRow) rule() string {
 	return text
 }
 
-func ruleError(err error) string {
-	return sentence(strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalid.Error()))
-}
+func ruleError(err error) string { return sentence(message(err)) }
 
 // quotedList puts each name of a list in quotes. In the list, only a name with a comma needs them.
 func quotedList(list string) []string {

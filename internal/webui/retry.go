@@ -1,12 +1,10 @@
 package webui
 
 import (
-	"errors"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
 )
 
 // keptFor is how long the files of a failed package are stored, unless it is pinned.
@@ -19,6 +17,7 @@ const maxRetry = 200
 // A retryPlan is the content of the page that lists packages before the visitor validates them again.
 type retryPlan struct {
 	Packages int
+	IDs      string // of those packages, separated by blanks
 	Old      int    // other packages, whose files have been deleted
 	More     bool   // there may be more packages than maxRetry
 	Action   string // address of the form
@@ -33,7 +32,11 @@ func (u *UI) planRetry(r request) (*Page, error) {
 	}
 	t := packageTable(r, packages)
 	t.Empty = "There are no packages to validate again."
-	plan := retryPlan{Packages: len(packages), Old: old, More: more, Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
+	var ids []catalog.PackageID
+	for _, p := range packages {
+		ids = append(ids, p.ID)
+	}
+	plan := retryPlan{Packages: len(packages), IDs: joinIDs(ids), Old: old, More: more, Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
 	return &Page{Title: "Retry validation", Template: "retry", Tables: []*Table{t}, Content: plan}, nil
 }
 
@@ -67,16 +70,7 @@ func (u *UI) retryPackages(r request) (outcome, error) {
 	filters := r.URL.Query()
 	filters.Del("state")
 	o := outcome{Next: packagesWith(filters), Back: r.URL.RequestURI()}
-	packages, _, _, err := u.failedPackages(r)
-	if err != nil {
-		return o, err
-	}
-	for _, p := range packages {
-		err := u.api.Retry(r.Context(), p.ID)
-		if err != nil && !errors.Is(err, catalog.ErrConflict) { // somebody else may have done it already
-			return o, err
-		}
-	}
-	o.Text = "Validating " + render.Count(len(packages), "package") + " again."
-	return o, nil
+	retried, skipped, err := changeEach(r, func(id catalog.PackageID) error { return u.api.Retry(r.Context(), id) })
+	o.countChanges("Retrying the validation of", len(retried), skipped, "retried or deleted")
+	return o, err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -63,6 +64,7 @@ func (u *UI) search(r request) (*Page, error) {
 	}
 	if len(packages.Packages) == 0 && packages.Next == "" && len(files.Builds) == 0 {
 		switch {
+		case len(files.Names) == 0 && isWord(words) && len(v.Manual) > 0: // such as "dead", which could also be an ID
 		case len(files.Names) == 0 && (isKey || mayBeLog(words)):
 			return u.findOrManual(r, v)
 		case len(files.Names) == 1 && (len(v.Manual) == 0 || isFullFileName(words, files.Names[0])):
@@ -98,6 +100,10 @@ func (u *UI) findOrManual(r request, v searchView) (*Page, error) {
 		return searchPage(r, v, api.PackagesPage{}, api.FileMatches{}), nil
 	}
 	return p, err
+}
+
+func isWord(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
 // mayBeLog reports whether a text may be a line of a debugger's log or of a stack. A text with only one slash is more likely a branch.

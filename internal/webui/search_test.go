@@ -25,6 +25,7 @@ func TestSearch(t *testing.T) {
 		{"A B.pdb", false, api.FileMatches{Names: []string{"a b.pdb"}}, []string{"<h1>a b.pdb", "ABC1"}},
 		{"webhooks", false, api.FileMatches{Names: []string{"webhooks.dll"}}, []string{"/ui/modules/webhooks.dll", "notifications.md", "<mark>"}},
 		{"error: GEN-HTML", false, api.FileMatches{}, []string{"Search for", "findings.md#gen-html"}},
+		{"dead", false, api.FileMatches{}, []string{"Search for", "<mark>dead"}},
 		{"zebra/okapi", false, api.FileMatches{}, []string{"Nothing matches."}},
 		{id, false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"Why is my symbol not found?"}},
 		{id, false, api.FileMatches{}, []string{"Why is my symbol not found?"}},

@@ -40,6 +40,7 @@ type Cell struct {
 	Links   []Link    // one per line, after Text; exports do not have them
 	Tags    []Cell    // marks side by side; exports have Data instead
 	Badge   string    // a label after the text; exports do not have it
+	Button  *Button   // after the text; exports do not have it
 	Time    time.Time // if it is set, people see it as a relative time instead of Text
 	Share   string    // length of a bar next to the text, from 0 to 1
 	Unknown bool      // exports have no value
@@ -47,6 +48,9 @@ type Cell struct {
 	Number  bool      // Data is a number
 	Prose   bool      // parts of Text between backticks are commands
 }
+
+// A Button submits a form elsewhere on the page, with one more field.
+type Button struct{ Text, Form, Name, Value string }
 
 // A Link is a link to another page or a file.
 type Link struct{ Text, Path string }

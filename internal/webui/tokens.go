@@ -18,9 +18,6 @@ const tokensPath = "/ui/tokens"
 // debuggerRole is the choice in the form for a token that can only read symbols.
 const debuggerRole = "debugger"
 
-// maxTokenDays bounds the lifetime of a token that expires.
-const maxTokenDays = 36_500
-
 // A tokensView is the content of the page on which operators manage tokens.
 type tokensView struct {
 	Open   bool       // the API needs no token
@@ -105,7 +102,7 @@ func jobRuleTable(rules []api.JobRule) *Table {
 		Empty: "There are no rules. CI jobs and people can log in with OpenID Connect: see `symkeep cluster trust add --help`."}
 	for _, rule := range rules {
 		claims := render.Pairs(rule.Claims)
-		t.Rows = append(t.Rows, []Cell{{Text: cmp.Or(rule.Label, rule.ID), Note: rule.Warning}, {Text: string(rule.Role), Mark: "quiet", Note: render.PersonalTokens(rule)},
+		t.Rows = append(t.Rows, []Cell{{Text: cmp.Or(rule.Label, rule.ID), Note: rule.Warning, Prose: rule.Warning != ""}, {Text: string(rule.Role), Mark: "quiet", Note: render.PersonalTokens(rule)},
 			productsCell(rule.Products, rule.NoSources), text(rule.Issuer), text(strings.Join(claims, ", "))})
 	}
 	return t
@@ -126,38 +123,41 @@ func (u *UI) createToken(r request) (outcome, error) {
 	}
 	t, err := u.api.CreateToken(r.Context(), req)
 	o.Text, o.Secret = fmt.Sprintf("Created the token %s. Copy it now, because it will not be shown again.", t.Label), t.Secret
+	o.Warnings = slices.Concat(t.Warnings, t.Notes)
 	if t.Warning != "" {
-		o.Text += " " + sentence(t.Warning)
-	}
-	for _, hint := range slices.Concat(t.Warnings, t.Notes) {
-		o.Text += " " + sentence(hint)
+		o.Warnings = slices.Insert(o.Warnings, 0, t.Warning)
 	}
 	return o, err
 }
 
-// tokenLifetime returns the lifetime in a token form in milliseconds, or 0 if the field is empty.
+// tokenLifetime returns the lifetime in a token form in milliseconds, or 0 if it has no end. A plain number counts days.
 func (r request) tokenLifetime() (int64, error) {
-	text := r.param("days")
-	if text == "" {
-		return 0, nil
+	text := cmp.Or(r.param("days"), "never")
+	if _, err := strconv.Atoi(text); err == nil {
+		text += "d"
 	}
-	days, err := strconv.Atoi(text)
-	if err != nil || days < 1 || days > maxTokenDays {
-		return 0, badInput("%.40q is not a valid number of days. Enter a number from 1 to %d, or leave the field empty.", text, maxTokenDays)
+	lifetime, err := api.ParseLifetime(text)
+	if err != nil {
+		return 0, badInput("%.40q is not a valid lifetime. Enter a number of days, a duration such as 12w or 36h, or never.", r.param("days"))
 	}
-	return int64(days) * day.Milliseconds(), nil
+	return lifetime.Milliseconds(), nil
 }
 
 func (u *UI) revokeToken(r request) (outcome, error) {
 	o := outcome{Next: tokensPath}
-	if owner := r.param("owner"); owner != "" {
-		got, err := u.api.RevokeTokens(r.Context(), api.RevokeRequest{Owner: owner})
-		o.Text = fmt.Sprintf("Revoked %s of %s.", render.Count(len(got.Revoked), "token"), owner)
-		return o, err
+	req := api.RevokeRequest{Owner: r.param("owner")}
+	if req.Owner == "" {
+		req.Tokens = []string{r.param("token")}
 	}
-	got, err := u.api.RevokeTokens(r.Context(), api.RevokeRequest{Tokens: []string{r.param("token")}})
-	for _, t := range got.Revoked {
-		o.Text = fmt.Sprintf("Revoked the token %s.", t.Label)
+	got, err := u.api.RevokeTokens(r.Context(), req)
+	switch {
+	case err != nil:
+	case len(got.Revoked) == 0:
+		err = badInput("Nothing was revoked, because someone has already done it.")
+	case req.Owner != "":
+		o.Text = fmt.Sprintf("Revoked %s of %s.", render.Count(len(got.Revoked), "token"), req.Owner)
+	default:
+		o.Text = fmt.Sprintf("Revoked the token %s (%s).", got.Revoked[0].Label, got.Revoked[0].ID)
 	}
 	return o, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -57,52 +58,56 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 	u.mux.HandleFunc("GET "+crashesPath, u.page(u.find))
 	u.mux.HandleFunc("GET /ui/{unknown...}", u.showUnknown)
 	for pattern, f := range map[string]pageFunc{
-		"GET /ui/{$}":             u.overview,
-		"GET " + releasesPath:     u.releases,
-		"GET /ui/packages":        u.packages,
-		"GET /ui/packages/{id}":   u.packagePage,
-		"GET /ui/packages/retry":  u.planRetry,
-		"GET /ui/packages/delete": u.planDelete,
-		"GET /ui/modules/{name}":  u.module,
-		"GET " + findPath:         u.search,
-		"GET /ui/tokens":          u.tokens,
-		"GET /ui/notifications":   u.notifications,
-		"GET /ui/audit":           u.auditLog,
-		"GET /ui/cluster":         u.cluster,
-		"GET /ui/retention":       u.retention,
-		"GET /ui/usage":           u.usage,
-		"GET /ui/upload":          u.upload,
-		"GET /ui/missing":         u.missing,
+		"GET /ui/{$}":               u.overview,
+		"GET " + releasesPath:       u.releases,
+		"GET /ui/packages":          u.packages,
+		"GET /ui/packages/{id}":     u.packagePage,
+		"GET /ui/packages/retry":    u.planRetry,
+		"GET /ui/packages/delete":   u.planDelete,
+		"GET /ui/packages/undelete": u.planUndelete,
+		"GET /ui/modules/{name}":    u.module,
+		"GET " + findPath:           u.search,
+		"GET /ui/tokens":            u.tokens,
+		"GET /ui/notifications":     u.withRevisions(u.notifications),
+		"GET /ui/audit":             u.auditLog,
+		"GET /ui/cluster":           u.withRevisions(u.cluster),
+		"GET /ui/retention":         u.retention,
+		"GET /ui/usage":             u.usage,
+		"GET /ui/upload":            u.upload,
+		"GET /ui/missing":           u.withRevisions(u.missing),
 	} {
 		u.mux.HandleFunc(pattern, u.page(f))
 	}
 	for pattern, f := range map[string]actionFunc{
-		"POST /ui/cluster/alarms/clear":   u.clearAlarms,
-		"POST /ui/packages/{id}/delete":   u.deletePackage,
-		"POST /ui/packages/{id}/undelete": u.undeletePackage,
-		"POST /ui/packages/{id}/accept":   u.acceptAndRetry,
-		"POST /ui/packages/{id}/retry":    u.retryPackage,
-		"POST /ui/packages/{id}/pin":      u.pinPackage,
-		"POST /ui/releases/pin":           u.pinRelease,
-		"POST /ui/releases/accept":        u.acceptGaps,
-		"POST /ui/releases/withdraw":      u.withdrawAcceptance,
-		"POST /ui/retention":              u.setRetention,
-		"POST /ui/packages/retry":         u.retryPackages,
-		"POST /ui/packages/delete":        u.deletePackages,
-		"POST /ui/packages/undelete":      u.undeletePackages,
-		"POST /ui/tokens":                 u.createToken,
-		"POST /ui/connect/tokens":         u.createOwnToken,
-		"POST /ui/connect/revoke":         u.revokeOwnToken,
-		"POST /ui/tokens/revoke":          u.revokeToken,
-		"POST /ui/notifications/retry":    u.retryNotifications,
-		"POST /ui/notifications/mail":     u.submitMail,
-		"POST /ui/notifications/test":     u.testNotifications,
-		"POST /ui/notifications/add":      u.addEmailRule,
-		"POST /ui/notifications/webhook":  u.addWebhook,
-		"POST /ui/notifications/remove":   u.removeNotifyRule,
-		"POST /ui/cluster/address":        u.setAddress,
-		"POST /ui/cluster/upstream":       u.addUpstream,
-		"POST /ui/missing/ignore":         u.ignoreModules,
+		"POST /ui/cluster/alarms/clear":     u.clearAlarms,
+		"POST /ui/packages/{id}/delete":     u.deletePackage,
+		"POST /ui/packages/{id}/undelete":   u.undeletePackage,
+		"POST /ui/packages/{id}/accept":     u.acceptAndRetry,
+		"POST /ui/packages/{id}/retry":      u.retryPackage,
+		"POST /ui/packages/{id}/pin":        u.pinPackage,
+		"POST /ui/releases/pin":             u.pinRelease,
+		"POST /ui/releases/unpin":           u.unpinRelease,
+		"POST /ui/releases/accept":          u.acceptGaps,
+		"POST /ui/releases/withdraw":        u.withdrawAcceptance,
+		"POST /ui/retention":                u.setRetention,
+		"POST /ui/packages/retry":           u.retryPackages,
+		"POST /ui/packages/delete":          u.deletePackages,
+		"POST /ui/packages/undelete":        u.undeletePackages,
+		"POST /ui/tokens":                   u.createToken,
+		"POST /ui/connect/tokens":           u.createOwnToken,
+		"POST /ui/connect/revoke":           u.revokeOwnToken,
+		"POST /ui/tokens/revoke":            u.revokeToken,
+		"POST /ui/notifications/retry":      u.retryNotifications,
+		"POST /ui/notifications/mail":       basedOnRevision(u.submitMail),
+		"POST /ui/notifications/add":        basedOnRevision(u.addEmailRule),
+		"POST /ui/notifications/webhook":    basedOnRevision(u.addWebhook),
+		"POST /ui/notifications/remove":     basedOnRevision(u.removeNotifyRule),
+		"POST /ui/notifications/restore":    u.restoreNotifyRule,
+		"POST /ui/cluster/upstream/remove":  basedOnRevision(u.removeUpstream),
+		"POST /ui/cluster/upstream/restore": u.restoreUpstream,
+		"POST /ui/cluster/address":          basedOnRevision(u.setAddress),
+		"POST /ui/cluster/upstream":         basedOnRevision(u.addUpstream),
+		"POST /ui/missing/ignore":           basedOnRevision(u.ignoreModules),
 	} {
 		u.mux.HandleFunc(pattern, u.action(f))
 	}
@@ -225,7 +230,7 @@ func (u *UI) show(w http.ResponseWriter, r request, f pageFunc) {
 // fail shows an error page, or redirects to the login if the visitor needs a token.
 func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err error) {
 	p := &Page{Title: "Error", Template: "error", Status: statusOf(err), Content: sentence(message(err))}
-	if p.Status == http.StatusUnauthorized {
+	if p.Status == http.StatusUnauthorized && !fromScript(r) {
 		http.Redirect(w, r, loginPath(r), http.StatusSeeOther)
 		return
 	}
@@ -237,6 +242,9 @@ func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err 
 		http.Error(w, "internal error; see the server log for details", http.StatusInternalServerError)
 	}
 }
+
+// fromScript reports whether a page's script has sent the request, rather than the browser itself.
+func fromScript(r *http.Request) bool { return r.Header.Get(api.HeaderScript) != "" }
 
 // statusOf returns the HTTP status of an error.
 func statusOf(err error) int {
@@ -257,12 +265,13 @@ func isForVisitor(err error) bool {
 func message(err error) string {
 	var e *api.Error
 	if !errors.As(err, &e) {
-		return err.Error()
+		return render.ErrorText(err.Error())
 	}
+	text := e.Message
 	if kind := e.Unwrap(); kind != nil {
-		return strings.TrimSuffix(e.Message, ": "+kind.Error())
+		text = strings.TrimSuffix(text, ": "+kind.Error())
 	}
-	return e.Message
+	return render.ErrorText(text)
 }
 
 // badInput returns the error about a wrong value in a form.

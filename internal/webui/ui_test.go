@@ -81,9 +81,14 @@ func TestLocalPath(t *testing.T) {
 }
 
 func TestProse(t *testing.T) {
-	got, want := string(prose("run `a <b>` & wait")), "run <code>a &lt;b&gt;</code> &amp; wait"
-	if got != want {
-		t.Errorf("prose = %s, want %s", got, want)
+	for message, want := range map[string]string{
+		"run `a <b> --c` & wait":            "run <code>a &lt;b&gt; --c</code> &amp; wait",
+		"link with -Wl,--build-id: invalid": "link with <code>-Wl,--build-id</code>",
+		"push with --sources, not a--b`":    "push with <code>--sources</code>, not a--b`",
+	} {
+		if got := string(prose(message)); got != want {
+			t.Errorf("prose(%q) = %s, want %s", message, got, want)
+		}
 	}
 }
 

@@ -8,7 +8,7 @@ const uploadPath = "/ui/upload"
 func (u *UI) upload(r request) (*Page, error) {
 	p := &Page{Title: "Upload", Template: "upload"}
 	if r.who.Role.Includes(catalog.RolePusher) {
-		p.Script = "upload.js"
+		p.Scripts = []string{"files.js", "upload.js"}
 	}
 	return p, nil
 }

@@ -7,9 +7,7 @@ const form = document.getElementById("upload");
 const fields = form.elements;
 const step = document.getElementById("step");
 const sending = document.getElementById("sending");
-const failure = document.getElementById("failure");
 
-let chosen = []; // files with their paths
 let key = newKey(); // a repeated upload continues the same package, until something changes
 
 // crypto.randomUUID does not exist on pages over plain HTTP.
@@ -17,45 +15,7 @@ function newKey() {
   return "web-" + Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(16).padStart(8, "0")).join("");
 }
 
-function size(bytes) {
-  let unit = "";
-  for (const next of ["K", "M", "G", "T"]) {
-    if (bytes < 1000) break;
-    bytes /= 1024;
-    unit = next;
-  }
-  return `${unit && bytes < 10 ? bytes.toFixed(1) : Math.round(bytes)} ${unit && unit + "i"}B`;
-}
-
-// choose replaces the chosen files. They come from an input of the form, or were dropped.
-function choose(files, source) {
-  for (const input of [fields.folder, fields.files]) {
-    if (input !== source) input.value = "";
-  }
-  chosen = files;
-  key = newKey();
-  const total = files.reduce((sum, {file}) => sum + file.size, 0);
-  document.getElementById("chosen").textContent =
-    files.length === 0 ? "The directory is empty." : `${files.length === 1 ? files[0].path : files.length + " files"}, ${size(total)}`;
-}
-
-for (const input of [fields.folder, fields.files]) {
-  input.addEventListener("change", () => {
-    choose(Array.from(input.files, (file) => ({path: file.webkitRelativePath || file.name, file})), input);
-  });
-}
-form.addEventListener("input", () => { key = newKey(); });
-addEventListener("dragover", (event) => event.preventDefault()); // else the browser opens what is dropped
-addEventListener("drop", async (event) => {
-  event.preventDefault();
-  chosen = [];
-  document.getElementById("chosen").textContent = "Reading the directory…";
-  try {
-    choose(await droppedFiles(event));
-  } catch (error) {
-    fail(`A file could not be read: ${error.message}`);
-  }
-});
+onFilesChosen = form.oninput = () => { key = newKey(); };
 
 const text = new TextEncoder();
 
@@ -97,46 +57,34 @@ function tar(files) {
   return new Blob([...parts, new Uint8Array(1024)]);
 }
 
-// A Refusal is an error that the server explains.
-class Refusal extends Error {}
+const call = (method, path, value) => callAPI(method, "/packages" + path, {body: JSON.stringify(value)});
 
-// check returns the JSON of an answer.
-function check(status, body) {
-  let answer = {};
-  try { answer = JSON.parse(body); } catch { /* from a proxy */ }
-  if (status === 401) throw new Refusal("Your login is no longer valid. Open another tab to log in, then upload again.");
-  if (status !== 200) throw new Refusal(answer.error?.message ?? `The server responded with status ${status}.`);
-  return answer;
+// send uploads an archive and shows the progress.
+async function send(path, body) {
+  const [bar, label] = sending.children;
+  const onProgress = ({loaded, total}) => {
+    bar.value = loaded / total;
+    label.textContent = `${formatSize(loaded)} of ${formatSize(total)}`;
+  };
+  const onSent = () => {
+    bar.removeAttribute("value");
+    step.textContent = "Upload finished. Extracting and storing the files…";
+  };
+  try {
+    return await callAPI("PUT", "/packages" + path, {body, onProgress, onSent});
+  } catch (error) {
+    error.message = error.message.replace(/^archive ".*?": /, ""); // the visitor chose files, not this script's archive
+    throw error;
+  }
 }
 
-async function call(method, path, value) {
-  const answer = await fetch("/api/v1/packages" + path, {method, body: JSON.stringify(value)});
-  return check(answer.status, await answer.text());
+// discard removes a package whose files were refused. If that is not allowed, the package expires instead.
+async function discard(id) {
+  key = newKey();
+  await call("POST", `/${id}/discard`, {}).catch(() => {});
 }
 
-// send uploads an archive and shows the progress, which fetch cannot.
-function send(path, archive) {
-  return new Promise((done, fail) => {
-    const request = new XMLHttpRequest();
-    const [bar, label] = sending.children;
-    request.upload.onprogress = ({loaded, total}) => {
-      bar.value = loaded / total;
-      label.textContent = `${size(loaded)} of ${size(total)}`;
-    };
-    request.upload.onload = () => {
-      bar.removeAttribute("value");
-      step.textContent = "Upload finished. Extracting and storing the files…";
-    };
-    request.onload = () => {
-      try { done(check(request.status, request.responseText)); } catch (error) { fail(error); }
-    };
-    request.onerror = () => fail(new TypeError("connection lost"));
-    request.open("PUT", "/api/v1/packages" + path);
-    request.send(archive);
-  });
-}
-
-async function upload() {
+async function upload(chosen) {
   const open = {idempotency_key: key, product: fields.product.value.trim(), version: fields.version.value.trim(), comment: fields.comment.value.trim()};
   const branch = fields.branch.value.trim();
   if (branch) open.labels = {branch};
@@ -151,10 +99,12 @@ async function upload() {
     try {
       added = await send(`/${id}/archives/${encodeURIComponent(name)}`, tar(files));
     } catch (error) {
-      if (!(error instanceof Refusal)) await call("POST", "", open); // a node that refuses uploads says why
+      if (error.status === 400) await discard(id);
+      if (error instanceof NoResponse) await call("POST", "", open); // a node that refuses uploads says why
       throw error;
     }
     if (added.files === 0) {
+      await discard(id);
       throw new Refusal("None of the files can be used by a debugger. Choose executables, libraries or debug symbols, such as .pdb, .debug, .sym or .dSYM.");
     }
     const {lacking} = await call("POST", `/${id}/commit`, {files: added.files});
@@ -165,6 +115,7 @@ async function upload() {
     if (status.state !== "committed") break;
     step.textContent = `Validated ${status.checked ?? 0} of ${status.files} files.`;
   }
+  step.textContent = ""; // Back may show this page again
   if (similar) return noteNewProduct(open.product, similar, id);
   location.href = "/ui/packages/" + id;
 }
@@ -172,29 +123,25 @@ async function upload() {
 // noteNewProduct stays on this page, because the page of the package does not say that its product may be mistyped.
 function noteNewProduct(product, similar, id) {
   const link = Object.assign(document.createElement("a"), {href: "/ui/packages/" + id, textContent: "Open the package to see its verdict."});
-  sending.hidden = true;
   step.replaceChildren(`This upload created the product "${product}", although "${similar}" exists. `, link);
-}
-
-function fail(message) {
-  step.textContent = "";
-  sending.hidden = true;
-  failure.textContent = message;
-  failure.hidden = false;
 }
 
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
-  failure.hidden = true;
-  if (chosen.length === 0) return fail("Choose files or a directory first.");
+  const files = chosenFiles;
+  if (files.length === 0) return showFailure(new Refusal("Choose files or a directory first."));
   const button = form.querySelector("button");
+  hideFailure();
   button.disabled = true;
   sending.hidden = false;
   step.textContent = "Uploading…";
   try {
-    await upload();
+    await upload(files);
   } catch (error) {
-    fail(error instanceof Refusal ? error.message : "The connection was lost, or a file has changed. Upload again to continue.");
+    step.textContent = "";
+    const cause = await explainLostUpload(error, files);
+    showFailure(cause, cause instanceof NoResponse ? "The next attempt continues the same package." : "");
   }
+  sending.hidden = true;
   button.disabled = false;
 });

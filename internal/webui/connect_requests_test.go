@@ -1,0 +1,39 @@
+package webui
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+)
+
+func TestConnectTestResult(t *testing.T) {
+	const waiting, good, bad = "Waiting for a request", "can reach this server", "did not get its file"
+	start := time.Now().Add(-time.Minute)
+	at := func(second int, path string, status int) api.DebuggerRequest {
+		return api.DebuggerRequest{Time: start.Add(time.Duration(second) * time.Second), Path: path, Status: status}
+	}
+	withheld := at(5, "source", 404)
+	withheld.Withheld = api.WithheldSource
+	for _, tt := range []struct {
+		name        string
+		latestFirst []api.DebuggerRequest
+		want        string
+	}{
+		{"an earlier test", []api.DebuggerRequest{at(-5, "a", 200)}, waiting},
+		{"a wrong token", []api.DebuggerRequest{at(5, "a", 406)}, bad},
+		{"a probe after the refusal", []api.DebuggerRequest{at(6, "probe", 404), at(5, "a", 401)}, bad},
+		{"a reset", []api.DebuggerRequest{at(5, "a", 0)}, bad},
+		{"withheld source code", []api.DebuggerRequest{withheld, at(5, "a", 200)}, bad},
+		{"a token on request", []api.DebuggerRequest{at(5, "a", 200), at(5, "a", 401)}, good},
+		{"a corrected token", []api.DebuggerRequest{at(30, "b", 404), at(5, "a", 401)}, good},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
+			f.answers["GET /api/v1/debugger-requests"] = api.DebuggerRequests{Requests: tt.latestFirst}
+			wantPage(t, f.visit("GET", fmt.Sprint(connectPath, "?test=", start.UnixMilli())), 200, tt.want)
+		})
+	}
+}

@@ -1,0 +1,70 @@
+package webui
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"symkeep/internal/api"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+)
+
+const missingPath = "/ui/missing"
+
+// namelessModule is shown in place of a name that no request contained.
+const namelessModule = "unknown"
+
+// withIgnoreState marks the cell of an ignored symbol, and gives operators a button to ignore any other.
+func withIgnoreState(r request, c Cell, m api.MissingSymbol, ignored []string) Cell {
+	switch {
+	case catalog.IgnoresSymbol(ignored, m.Module, m.ID):
+		c.Badge = "ignored"
+	case r.who.Role.Includes(catalog.RoleOperator):
+		c.Button = &Button{Text: "Ignore", Form: "ignore-row", Name: "add", Value: cmp.Or(m.Module, m.ID)}
+	}
+	return c
+}
+
+// ignoreModules changes which symbols the page omits. It leads back to the list with the same filters.
+func (u *UI) ignoreModules(r request) (outcome, error) {
+	o := outcome{Next: missingPath}
+	if next := r.param("next"); next != "" {
+		o.Next = localPath(next)
+	}
+	if pattern := r.param("remove"); pattern != "" {
+		o.Text = "The list no longer ignores " + pattern + "."
+		_, err := u.api.IgnoreModules(r.Context(), api.IgnoreRequest{Remove: []string{pattern}})
+		return o, err
+	}
+	pattern := r.param("add")
+	hidden, err := u.countIgnored(r, pattern)
+	if err != nil {
+		return o, err
+	}
+	if hidden > 0 {
+		o.Text = "The list now ignores " + pattern + ", which matches " + render.Count(hidden, "missing file") + "."
+	} else {
+		o.Warnings = []string{"No missing file matches `" + pattern + "` now. It is saved, so it applies to future requests."}
+	}
+	_, err = u.api.IgnoreModules(r.Context(), api.IgnoreRequest{Add: []string{pattern}})
+	return o, err
+}
+
+// countIgnored returns how many symbols a pattern would hide. It returns an error if the pattern is probably meant for listed symbols,
+// but would not hide them.
+func (u *UI) countIgnored(r request, pattern string) (int, error) {
+	if pattern == "" || strings.EqualFold(pattern, namelessModule) {
+		return 0, badInput("Enter a file name or an ID. To ignore an unknown module, click Ignore in its row.")
+	}
+	found, err := u.api.Missing(r.Context(), api.MissingQuery{Name: pattern, Ignored: true, Limit: api.MaxMissing})
+	if err != nil || len(found.Missing) == 0 {
+		return 0, err
+	}
+	example := cmp.Or(found.Missing[0].Module, found.Missing[0].ID)
+	hidden := slices.DeleteFunc(found.Missing, func(m api.MissingSymbol) bool { return !catalog.IgnoresSymbol([]string{pattern}, m.Module, m.ID) })
+	if len(hidden) == 0 {
+		return 0, badInput("Nothing was ignored, because `%s` is only a part of `%s`. Enter all of it, or a pattern such as `*%[1]s*`.", pattern, example)
+	}
+	return len(hidden), nil
+}

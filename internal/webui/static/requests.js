@@ -1,0 +1,88 @@
+"use strict";
+
+// This script sends the requests of all other scripts, and shows their errors at the top of the window.
+
+// A Refusal is an error whose message is meant for the visitor. Text between backticks is code.
+class Refusal extends Error {}
+
+class LoginEnded extends Refusal {
+  message = "Your login has ended.";
+}
+
+class NoResponse extends Refusal {
+  message = "This node is not responding.";
+}
+
+// request returns the finished XMLHttpRequest, because fetch cannot report the progress of an upload. It throws LoginEnded or
+// NoResponse, and leaves any other status to the caller. timeout is in seconds.
+function request(method, url, {body, type = "", timeout = 0, onProgress, onSent} = {}) {
+  return new Promise((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    xhr.open(method, url);
+    xhr.setRequestHeader("X-Symkeep-Script", "1");
+    xhr.responseType = type;
+    xhr.timeout = 1000 * timeout;
+    xhr.upload.onprogress = onProgress;
+    xhr.upload.onload = onSent;
+    xhr.onload = () => xhr.status === 401 ? reject(new LoginEnded()) : resolve(xhr);
+    xhr.onerror = xhr.ontimeout = xhr.onabort = () => reject(new NoResponse());
+    xhr.send(body);
+  });
+}
+
+// callAPI returns the JSON of a successful response, and otherwise throws a Refusal with the status.
+async function callAPI(method, path, options) {
+  const {status, response} = await request(method, "/api/v1" + path, {...options, type: "json"});
+  if (status === 200 && response) return response;
+  throw Object.assign(new Refusal(response?.error?.message ?? `The server responded with status ${status}.`), {status});
+}
+
+// checkLogin throws if a form could not be sent now.
+const checkLogin = () => request("GET", "/api/v1/whoami", {timeout: 20});
+
+// loginLink returns a link to the login, which leads back to this page.
+function loginLink(textContent, target = "") {
+  const href = "/ui/login?" + new URLSearchParams({next: location.pathname + location.search});
+  return Object.assign(document.createElement("a"), {href, textContent, target});
+}
+
+// prose returns the nodes for a message, which may start in lower case.
+function prose(message) {
+  const sentence = message.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, ".");
+  return sentence.split(/`([^`]+)`/).map((textContent, i) => i % 2 ? Object.assign(document.createElement("code"), {textContent}) : textContent);
+}
+
+// showFailure explains an error. consequence is an optional sentence about what has not happened.
+function showFailure(error, consequence = "") {
+  const failure = document.getElementById("failure");
+  failure.replaceChildren(...prose(error.message), ` ${consequence} `);
+  if (error instanceof LoginEnded) failure.append(loginLink("Log in in a new tab", "_blank"), ", and then try again here.");
+  if (error instanceof NoResponse) failure.append("Try again when it is back.");
+  failure.hidden = false;
+}
+
+function hideFailure() {
+  document.getElementById("failure").hidden = true;
+}
+
+// A form is only posted after checkLogin, because its input would be lost on the way to the login or to the browser's error page.
+let checkedForm = null;
+let isChecking = false;
+addEventListener("submit", async (event) => {
+  const {target: form, submitter} = event;
+  const isPost = (submitter?.formMethod || form.method) === "post";
+  if (event.defaultPrevented || !isPost || form === checkedForm || "noLogin" in form.dataset) return;
+  event.preventDefault();
+  if (isChecking) return; // a double click
+  isChecking = true;
+  try {
+    await checkLogin();
+    hideFailure();
+    checkedForm = form;
+    form.requestSubmit(submitter);
+  } catch (error) {
+    showFailure(error, "Nothing was sent.");
+  }
+  checkedForm = null;
+  isChecking = false;
+});

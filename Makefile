@@ -123,7 +123,7 @@ peers: build ## compare the speed of validation and identification with other to
 torture: build ## inject random faults into a cluster under load, as root: make torture SEED=1 DURATION=60m NODES=4
 	@scripts/need.sh mail net
 	go build -o tmp/torture ./e2e/torture
-	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION) $(if $(NODES),-nodes $(NODES))
+	$(CURDIR)/tmp/torture -seed $(SEED) -duration $(DURATION) $(if $(NODES),-nodes $(NODES)) $(if $(DIRECTORY),-directory)
 
 demo: build ## start three nodes, push a good and a broken package, and try the installed debuggers
 	@scripts/demo.sh

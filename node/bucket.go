@@ -1,7 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,11 +17,43 @@ import (
 	"symkeep/raftfsm"
 )
 
+// backupDirectory returns BackupDir as a bucket, or the zero URL if it is not set. It doesn't access the directory, whose mount may hang.
+func (c *Config) backupDirectory() (bucket.URL, error) {
+	if c.BackupDir == "" {
+		return bucket.URL{}, nil
+	}
+	dir, err := filepath.Abs(c.BackupDir)
+	if err != nil {
+		return bucket.URL{}, err
+	}
+	for _, other := range [][2]string{{"data-dir", c.DataDir}, {"share-dir", c.ShareDir}, {"share-unpacked-dir", c.UnpackedShareDir}} {
+		if other[1] != "" && isInside(dir, other[1]) {
+			return bucket.URL{}, fmt.Errorf("it is inside --%s: choose a separate directory, preferably on another disk", other[0])
+		}
+	}
+	return bucket.Parse(dir)
+}
+
+// isInside reports whether an absolute path is a directory or below it, without following links.
+func isInside(path, dir string) bool {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return false
+	}
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
 // newBucketLink returns this node's access to the bucket of the cluster.
 func (n *Node) newBucketLink() *repo.Link {
+	access := bucket.Access{CredentialsFile: n.cfg.BucketCredentialsFile, Role: n.cfg.BucketRole, CAFile: n.cfg.BucketCAFile, Transport: n.cfg.bucketTransport}
+	access.Directory, _ = n.cfg.backupDirectory() // Validate has checked it
+	access.DataDir = n.cfg.DataDir
+	n.backupFiles.Command = n.childRunner().DirectoryCommand
+	access.DirectoryClient = cmp.Or[bucket.DirectoryClient](n.cfg.directoryClient, &n.backupFiles)
 	return &repo.Link{
 		Catalog: n.fsm, Cached: n.hasCachedAnswer, Rate: func() int64 { return n.fsm.Settings().RepairRate },
-		Access: bucket.Access{CredentialsFile: n.cfg.BucketCredentialsFile, Role: n.cfg.BucketRole, CAFile: n.cfg.BucketCAFile, Transport: n.cfg.bucketTransport},
+		Access: access,
 		Mark: func(ctx context.Context, marks []catalog.ObjectMark) error {
 			_, err := n.leader.Propose(ctx, raftfsm.MarkObjects{Marks: marks})
 			return err
@@ -37,7 +72,7 @@ func (n *Node) hasCachedAnswer(b catalog.Blob) bool {
 func (n *Node) connectBucket(link *repo.Link) {
 	n.backups = &bucketbackup.Service{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: n.leader, Members: n.members, Peers: n.peers, Link: link, Blobs: n.blobs,
-		Replicator: n.repl, Logger: n.log, SetAlarm: n.alarms.Set,
+		Replicator: n.repl, Logger: n.log, SetAlarm: n.alarms.Set, AskLeader: n.leader.AskOnce,
 		HandOver: func(ctx context.Context, to catalog.NodeID) error { return n.memberChanges.HandOver(ctx, to) },
 		PeerAddr: func() string { return n.peerAdvertised },
 		Now:      func() time.Time { return fault.Now().Add(n.cfg.bucketClockError) },

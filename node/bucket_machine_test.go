@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket/buckettest"
+	"symkeep/internal/store/bucket/directory"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/offline"
 )
@@ -26,8 +29,9 @@ type machine struct {
 	link *cuttableLink
 }
 
-// A cuttableLink is the network between one machine and the bucket.
+// A cuttableLink is the network between one machine and the bucket, or its mount of the backup directory.
 type cuttableLink struct {
+	mount
 	server *buckettest.Memory
 	cutAt  atomic.Value // a part of a key, as a string. The answer to its next PUT is lost, and all later requests fail
 	cut    atomic.Bool
@@ -50,17 +54,42 @@ func (l *cuttableLink) RoundTrip(r *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	l.writes.Add(1)
-	if part, _ := l.cutAt.Load().(string); part != "" && r.Method == http.MethodPut && strings.Contains(r.URL.Path, part) {
-		l.cutAt.Store("")
-		l.cut.Store(true)
+	if r.Method == http.MethodPut && l.cutsAt(r.URL.Path) {
 		return nil, errors.Join(errors.New("connection reset"), resp.Body.Close())
 	}
 	return resp, nil
 }
 
+func (l *cuttableLink) Do(ctx context.Context, r directory.Request) (directory.Response, error) {
+	if l.cut.Load() {
+		return directory.Response{}, errors.New("host is down")
+	}
+	resp, err := l.mount.Do(ctx, r)
+	if r.Op == directory.Read || r.Op == directory.List || err != nil || resp.Fault != 0 {
+		return resp, err
+	}
+	l.writes.Add(1)
+	if r.Op == directory.Write && l.cutsAt(r.Key) {
+		return directory.Response{}, errors.New("host is down")
+	}
+	return resp, nil
+}
+
+// cutsAt cuts the link if a write of this key has been waited for.
+func (l *cuttableLink) cutsAt(key string) bool {
+	part, _ := l.cutAt.Load().(string)
+	if part == "" || !strings.Contains(key, part) {
+		return false
+	}
+	l.cutAt.Store("")
+	l.cut.Store(true)
+	return true
+}
+
 func newMachine(t *testing.T, server *buckettest.Memory) machine {
 	n, link := newTestNode(t, "n1"), &cuttableLink{server: server}
 	n.cfg.BucketCredentialsFile, n.cfg.bucketTransport, n.cfg.CacheBytes = buckettest.Credentials(t), link, 0
+	n.cfg.directoryClient = link
 	return machine{&bucketCluster{testNode: n, nodes: []*testNode{n}, server: server}, link}
 }
 
@@ -74,14 +103,24 @@ func foundMachine(t *testing.T, level int) machine {
 	return m
 }
 
+// foundWithDirectory starts a new cluster with a backup directory, which it claims by itself.
+func foundWithDirectory(t *testing.T) machine {
+	m := newMachine(t, buckettest.NewMemory())
+	m.cfg.BackupDir = memoryDir(t)
+	m.boot().until("a backup", func(st api.BucketStatus) bool { return st.Backup.Key != "" })
+	return m
+}
+
 func (m machine) boot() machine {
 	m.t.Helper()
 	m.start()
 	eventually(m.t, time.Minute, func() bool { return len(m.members.All()) == 1 && m.leader.ConfirmApplied(m.t.Context()) == nil }, func() string { return "no leader" })
 	time.Sleep(3 * time.Second)
-	m.objects, _ = m.backups.Link.Open(testBucketURL)
+	m.objects, _ = m.backups.Link.Open(m.bucketURL())
 	return m
 }
+
+func (m machine) bucketURL() string { return cmp.Or(m.cfg.BackupDir, testBucketURL) }
 
 // snapshot restarts the machine, and returns a stopped copy of it.
 func (m machine) snapshot() machine {
@@ -96,7 +135,7 @@ func (m machine) snapshot() machine {
 func (m machine) copyWith(server *buckettest.Memory) machine {
 	m.t.Helper()
 	twin := newMachine(m.t, server)
-	twin.cfg.firstLevel = m.cfg.firstLevel
+	twin.cfg.firstLevel, twin.cfg.BackupDir = m.cfg.firstLevel, m.cfg.BackupDir
 	if err := os.CopyFS(twin.cfg.DataDir, os.DirFS(m.cfg.DataDir)); err != nil {
 		m.t.Fatal(err)
 	}
@@ -108,7 +147,7 @@ func (m machine) copyWith(server *buckettest.Memory) machine {
 // restore returns a stopped machine with a backup from the bucket. An empty object selects the newest.
 func (m machine) restore(object string) (machine, api.RestoreResult, error) {
 	fresh := newMachine(m.t, m.server)
-	fresh.cfg.firstLevel = m.cfg.firstLevel
+	fresh.cfg.firstLevel, fresh.cfg.BackupDir = m.cfg.firstLevel, m.cfg.BackupDir
 	request := fresh.restoreRequest()
 	request.Object = object
 	r, err := offline.Restore(m.t.Context(), request, nil)
@@ -117,7 +156,7 @@ func (m machine) restore(object string) (machine, api.RestoreResult, error) {
 
 func (m machine) restoreRequest() api.RestoreRequest {
 	return api.RestoreRequest{
-		Source: testBucketURL, DataDir: m.cfg.DataDir,
+		Source: m.bucketURL(), DataDir: m.cfg.DataDir,
 		BucketCredentialsFile: m.cfg.BucketCredentialsFile, BucketTransport: m.link, BucketPatience: api.RestorePatience,
 	}
 }

@@ -30,12 +30,15 @@ func TestBucketMonths(t *testing.T) {
 	for seed, days := range []int{fulltest.SimulationLength(20, 120), 20} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
-				if broken := simulateMonths(t, *firstSeed+uint64(seed), days); broken != "" {
-					t.Error(broken)
-				}
+				simulateMonths(t, foundMachine(t, raftfsm.MaxFeature), *firstSeed+uint64(seed), days)
 			})
 		})
 	}
+	t.Run("directory", func(t *testing.T) {
+		memnet.Simulate(t, func(t *testing.T) {
+			simulateMonths(t, foundWithDirectory(t), *firstSeed+2, fulltest.SimulationLength(20, 120))
+		})
+	})
 }
 
 type packageSet = map[catalog.PackageID]bool
@@ -61,9 +64,9 @@ type site struct {
 	has packageSet
 }
 
-// simulateMonths returns the first violation of the rule, or nothing.
-func simulateMonths(t *testing.T, seed uint64, days int) string {
-	s := &months{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), main: site{foundMachine(t, raftfsm.MaxFeature), packageSet{}},
+// simulateMonths reports the first violation of the rule.
+func simulateMonths(t *testing.T, first machine, seed uint64, days int) {
+	s := &months{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), main: site{first, packageSet{}},
 		files: map[catalog.PackageID]content{}, saved: packageSet{}, deleted: packageSet{}, kept: map[string]packageSet{}}
 	s.main.server.Markers.Store(6)
 	s.main.keepLocal(2 * time.Second)
@@ -76,6 +79,10 @@ func simulateMonths(t *testing.T, seed uint64, days int) string {
 	events := map[string]func(){
 		"purge": s.purge, "retention": s.applyRetention, "set back": s.setBack, "clone": s.clone, "old key": s.useOldKey,
 		"crash": s.crash, "disaster": s.disaster, "snapshot": func() { s.snapshot = s.copyMain() },
+	}
+	if first.cfg.BackupDir != "" {
+		delete(events, "old key")
+		events["no mount"] = s.loseMount
 	}
 	names := slices.Sorted(maps.Keys(events))
 	for i := 0; s.day < days && s.broken == ""; i++ {
@@ -104,7 +111,9 @@ func simulateMonths(t *testing.T, seed uint64, days int) string {
 		s.wantServed("the kept backup "+key, m.boot(), packages)
 		m.halt()
 	}
-	return s.broken
+	if s.broken != "" {
+		t.Error(s.broken)
+	}
 }
 
 func (s *months) fail(format string, args ...any) {
@@ -247,6 +256,22 @@ func (s *months) useOldKey() {
 	}
 	s.drill()
 	s.main.useKey(buckettest.AccessKey)
+}
+
+// loseMount leaves an empty mount point for longer than a backup, a comparison and a deletion take.
+func (s *months) loseMount() {
+	mountPoint := s.t.TempDir()
+	s.main.link.show(mountPoint)
+	s.push(s.main)
+	s.main.c.StartBucketCompare(s.t.Context())
+	if time.Sleep(untilDeleted); s.main.isOK() {
+		s.fail("a cluster without its mount says ok")
+	}
+	if entries, _ := os.ReadDir(mountPoint); len(entries) > 0 {
+		s.fail("the empty mount point has got %s", entries[0].Name())
+	}
+	s.drill()
+	s.main.link.show("")
 }
 
 func (s *months) crash() {

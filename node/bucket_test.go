@@ -64,7 +64,7 @@ func (c *bucketCluster) until(what string, ok func(api.BucketStatus) bool) {
 
 func (c *bucketCluster) keepLocal(d time.Duration) {
 	c.t.Helper()
-	c.must(c.c.SetBucket(c.t.Context(), api.SetBucketRequest{KeepLocalMillis: new(d.Milliseconds())}))
+	c.must(c.c.SetBucket(c.t.Context(), api.SetBucketRequest{KeepLocalMillis: new(d.Milliseconds()), AllowUnversioned: c.cfg.BackupDir != ""}))
 }
 
 func (c *bucketCluster) backUp() {

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket"
 	"symkeep/node/internal/cluster/consensus"
 	"symkeep/node/internal/cluster/gossip/bootstrap"
 	"symkeep/node/internal/cluster/members"
@@ -93,6 +94,10 @@ type Config struct {
 	UpstreamCacheBytes int64 // bound of the disk cache of files from upstreams; 0: other nodes fetch and store them
 	// UpstreamSecretsFile has the secrets that upstreams name, in the form of NotifySecretsFile.
 	UpstreamSecretsFile string
+
+	// BackupDir becomes the bucket of a cluster that has none. It is the only directory to which this node writes backups.
+	BackupDir       string
+	directoryClient bucket.DirectoryClient // nil except in tests
 
 	// BucketCredentialsFile has the secret for the bucket of the cluster. The node reads it again when it changes.
 	BucketCredentialsFile string
@@ -237,6 +242,9 @@ func (c *Config) Validate() error {
 	}
 	if c.UnpackedShareDir != "" && c.UnpackedShareBytes <= 0 {
 		bad("share-unpacked-bytes %d: must be greater than 0", c.UnpackedShareBytes)
+	}
+	if _, err := c.backupDirectory(); err != nil {
+		bad("backup-dir %q: %v", c.BackupDir, err)
 	}
 	if c.CacheBytes < 0 {
 		bad("cache-bytes %d: must not be negative", c.CacheBytes)

@@ -18,22 +18,22 @@ import (
 	"symkeep/internal/testenv/memnet"
 )
 
-// A directory is a node with single sign-on, and its provider.
-type directory struct {
+// A userDirectory is a node with single sign-on, and its provider.
+type userDirectory struct {
 	t      *testing.T
 	n      *testNode
 	issuer *oidctest.Issuer
 	root   string
 }
 
-func newDirectory(t *testing.T) directory {
+func newDirectory(t *testing.T) userDirectory {
 	issuer := oidctest.NewOn(t, listen(t))
 	n := startWithLogin(t, issuer)
-	return directory{t, n, issuer, "http://" + n.httpAdvertised}
+	return userDirectory{t, n, issuer, "http://" + n.httpAdvertised}
 }
 
 // allow lets the members of a group read products and create personal tokens.
-func (d directory) allow(group string, products ...string) api.JobRule {
+func (d userDirectory) allow(group string, products ...string) api.JobRule {
 	rule, err := d.n.tokenRegistry.AddJobRule(d.t.Context(), api.JobRule{
 		Issuer: d.issuer.URL, Audience: oidctest.Client, Claims: map[string]string{"groups": group},
 		Role: catalog.RoleReader, Products: products, PersonalTokenMillis: (24 * time.Hour).Milliseconds(),
@@ -45,7 +45,7 @@ func (d directory) allow(group string, products ...string) api.JobRule {
 }
 
 // logIn returns the secret in the cookie of a new browser after a login, or "" if the login is refused.
-func (d directory) logIn(p oidctest.Provider) string {
+func (d userDirectory) logIn(p oidctest.Provider) string {
 	d.issuer.ActAs(p)
 	jar, _ := cookiejar.New(nil)
 	resp, err := (&http.Client{Jar: jar}).Get(d.root + "/ui/login/provider?next=/ui/connect")
@@ -63,7 +63,7 @@ func (d directory) logIn(p oidctest.Provider) string {
 }
 
 // personalToken logs in and creates a token.
-func (d directory) personalToken(p oidctest.Provider) string {
+func (d userDirectory) personalToken(p oidctest.Provider) string {
 	d.issuer.ActAs(p)
 	open := newBrowser(d.t)
 	open("GET", d.root+"/ui/login/provider")
@@ -76,7 +76,7 @@ func (d directory) personalToken(p oidctest.Provider) string {
 }
 
 // send sends a request with a secret in the cookie, and returns the status.
-func (d directory) send(method, path, secret string) int {
+func (d userDirectory) send(method, path, secret string) int {
 	req, _ := http.NewRequestWithContext(d.t.Context(), method, d.root+path, nil)
 	req.AddCookie(&http.Cookie{Name: api.TokenCookie, Value: secret})
 	resp, err := http.DefaultTransport.RoundTrip(req)
@@ -87,7 +87,7 @@ func (d directory) send(method, path, secret string) int {
 	return resp.StatusCode
 }
 
-func (d directory) works(secret string) bool {
+func (d userDirectory) works(secret string) bool {
 	return d.send("GET", "/api/v1/whoami", secret) == http.StatusOK
 }
 

@@ -24,6 +24,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/bucket/directory"
 	"symkeep/node/internal/blobs"
 	"symkeep/node/internal/bucketbackup"
 	"symkeep/node/internal/child"
@@ -108,6 +109,7 @@ type Node struct {
 	replicas       *blobs.Service
 	repl           *replication.Replicator
 	backups        *bucketbackup.Service
+	backupFiles    directory.Client
 	ingester       *ingest.Ingester
 	chunks         *chunks.Service
 	validator      *validation.Validator

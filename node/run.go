@@ -111,6 +111,7 @@ func (n *Node) Close() error {
 	if n.peers != nil {
 		n.peers.Close()
 	}
+	n.backupFiles.Close()
 	for _, ln := range []net.Listener{n.httpLn, n.peerLn} {
 		if ln != nil {
 			if err := ln.Close(); !errors.Is(err, net.ErrClosed) {

@@ -18,11 +18,12 @@ import (
 )
 
 func bucketCommand(env Env) *cobra.Command {
-	c := Group("bucket", "back up to S3 or Azure Blob Storage, and offload old files to it",
+	c := Group("bucket", "back up to a directory, S3 or Azure, and offload old files to it",
 		bucketSetCommand(env), bucketStatusCommand(env), bucketBackupCommand(env), bucketCompareCommand(env), bucketTakeOverCommand(env), bucketDiscardCommand(env), bucketRemoveCommand(env))
-	c.Long = "Back up the cluster continuously to an S3 bucket or an Azure Blob Storage container. Every file is\n" +
-		"uploaded in the background, so pushes never wait for the bucket, and the catalog is saved every\n" +
-		"hour. To recover from the loss of the cluster, use `symkeep backup restore`."
+	c.Long = "Back up the cluster continuously to an S3 bucket, an Azure Blob Storage container, or the directory\n" +
+		"in the nodes' --backup-dir setting. Every file is copied in the background, so pushes never wait,\n" +
+		"and the catalog is saved every hour. To recover from the loss of the cluster, use\n" +
+		"`symkeep backup restore`."
 	return c
 }
 
@@ -57,7 +58,7 @@ func bucketStatusCommand(env Env) *cobra.Command {
 func bucketSetCommand(env Env) *cobra.Command {
 	var r api.SetBucketRequest
 	var keep string
-	c := newBucketCommand(env, "set [URL]", "configure the backup bucket and test it from every node", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
+	c := newBucketCommand(env, "set [URL|DIR]", "configure the backup bucket and test it from every node", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
 		if len(args) > 0 {
 			r.URL = args[0]
 			if _, err := bucket.Parse(r.URL); err != nil { // a secret in it must not leave this machine
@@ -85,6 +86,7 @@ func bucketSetCommand(env Env) *cobra.Command {
 		"compatible service. S3 URLs also accept the options region=NAME, style=path, sse=AES256,\n" +
 		"sse=aws:kms and kms=KEY. Don't put credentials in the URL; start each node with\n" +
 		"--bucket-credentials-file or --bucket-role instead.\n\n" +
+		"DIR must be the nodes' --backup-dir. A cluster without a bucket starts using it by itself.\n\n" +
 		"To move to another bucket, copy all objects to it first, then pass its URL."
 	c.Example = "  symkeep bucket set 's3://acme-symbols/prod?region=eu-west-1'\n  symkeep bucket set --keep-local 30d"
 	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, then store them only in the bucket; use all to keep every file on the nodes again")

@@ -42,7 +42,16 @@ type RecordBucketTasks struct {
 	Proven   bool                 `json:"proven,omitempty"`  // the proof has found all objects and the catalog whole
 	Miss     bool                 `json:"miss,omitempty"`    // the newest catalog is lost
 	Checked  uint64               `json:"checked,omitempty"` // Upload accounts for the losses up to this log index
+
+	SameDisk *bool `json:"same_disk,omitempty"`
 }
+
+// needsRaise is true for a directory, because the previous release can't open one.
+func (c SetBucket) needsRaise() bool {
+	return c.Settings.IsDirectory() || c.Settings.SameDisk || c.Settings.RemovedDirectory != ""
+}
+
+func (c RecordBucketTasks) needsRaise() bool { return c.SameDisk != nil }
 
 func (c SetBucket) apply(s *state) (any, error) {
 	b := &s.head.Bucket
@@ -111,6 +120,7 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 		b.CompareAsked = s.index
 	}
 	b.Expires = *cmp.Or(c.Expires, &b.Expires)
+	b.SameDisk = *cmp.Or(c.SameDisk, &b.SameDisk)
 	if c.Upload != nil && c.Upload.Lost == 0 {
 		b.Backup = *c.Upload
 	}

@@ -5,7 +5,7 @@
 #   PARTS     the parts to run, separated by commas or spaces; empty for all
 #   BASE      a commit to compare with in PAIRS repetitions, instead of running the parts
 #   SEED      for the programs that the stacks part generates
-#   SCALE     the size of the studio part's files, in percent
+#   SCALE     the size of the studio part's files and of the bucket part's backup, in percent
 set -eu
 cd "$(dirname "$0")/.."
 parts=$(echo "$PARTS" | tr , ' ')

@@ -38,7 +38,7 @@
 #   wine       Wine for 64 bits, which runs the program for Windows; with micromamba also PowerShell in CACHE/powershell
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
 #   kubernetes a static busybox; with micromamba also the control plane, kubectl and etcd in CACHE/kubernetes, and Traefik; wants net and curl
-#   bench      nginx, which make bench compares with, and the tools that generate its load
+#   bench      nginx and rsync, which make bench compares with, and the tools that generate its load
 #
 # CACHE is the folder that scripts/cachedir.sh prints.
 #
@@ -94,7 +94,7 @@ commands() {
 	firmware) echo "arm-none-eabi-gcc riscv64-linux-gnu-gcc qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wineserver" ;;
 	kubernetes) echo "busybox openssl" ;;
-	bench) echo "nginx wrk curl openssl objcopy tc" ;;
+	bench) echo "nginx wrk curl openssl objcopy tc rsync" ;;
 	*) return 1 ;;
 	esac
 }
@@ -132,7 +132,7 @@ packages() {
 	firmware) echo "gcc-arm-none-eabi gcc-riscv64-linux-gnu qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wine64" ;;
 	kubernetes) echo "busybox-static openssl" ;;
-	bench) echo "nginx-light wrk curl openssl binutils iproute2" ;;
+	bench) echo "nginx-light wrk curl openssl binutils iproute2 rsync" ;;
 	esac
 }
 

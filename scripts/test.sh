@@ -107,17 +107,18 @@ step() {
 		CGO_ENABLED=1 run all "${slow[@]}" -race -p 1 ./... || status=1
 		(cd e2e/kubernetes && CGO_ENABLED=1 run kubernetes -race ./...) || status=1
 		;;
-	torture) torture || status=1 ;;
+	torture) torture && torture -directory -half-dead=false || status=1 ;;
 	esac
 	return $status
 }
 
-# torture runs the torture test. Its data and logs are kept only if it fails.
+# torture [FLAG...] runs the torture test. Its data and logs are kept only if it fails.
 torture() {
 	local status=0 dir=tmp/torture-${SEED:-1}
-	local command=(tmp/torture -race -nodes "${NODES:-3}" -seed "${SEED:-1}" -duration 3m -dir "$dir")
+	local command=(tmp/torture -race -nodes "${NODES:-3}" -seed "${SEED:-1}" -duration 3m -dir "$dir" "$@")
 	go build -o tmp/torture ./e2e/torture || return
-	"${command[@]}" | tee -i "$events/torture.log" || status=$?
+	[ $# != 0 ] || : >"$events/torture.log"
+	"${command[@]}" | tee -ia "$events/torture.log" || status=$?
 	if [ $status = 3 ]; then
 		echo "test.sh: torture exceeded a time limit, which a busy machine can cause. It runs once more." >&2
 		status=0

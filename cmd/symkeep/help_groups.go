@@ -51,7 +51,7 @@ var flagGroups = map[string][]group{
 		{"Single sign-on (OpenID Connect)", "login-issuer login-client login-secret-file login-scopes"},
 		{"Notifications", "smtp-url smtp-password-file mail-from mail-to notify-secrets"},
 		{"Upstreams", "upstream-secrets"},
-		{"Bucket", "bucket-credentials-file bucket-role bucket-ca-file"},
+		{"Backups", "backup-dir bucket-credentials-file bucket-role bucket-ca-file"},
 		{"File shares", "share-dir share-unpacked-dir share-unpacked-bytes"},
 		{"Logs", "log-level log-format audit-log"},
 	},

@@ -8,7 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/source"
 	"symkeep/node"
 	"symkeep/node/offline"
 	"symkeep/ops"
@@ -21,12 +21,12 @@ const replaceRestoreFrom = "replace --restore-from with --join, or this node wil
 // runRestoredNode runs a node with --restore-from. It ignores the flag if the data directory belongs to a cluster, so that a service can
 // restart with the same flags.
 func runRestoredNode(ctx context.Context, url string, cfg node.Config) error {
-	source, err := bucket.Parse(url)
+	parsed, err := source.Parse(url)
 	if err != nil {
 		return ops.Usage("restore-from: %w", err)
 	}
 	if cfg.BootstrapExpect != 0 {
-		cfg.BootstrapRestore, cfg.BootstrapRestoreFrom = true, source.String()
+		cfg.BootstrapRestore, cfg.BootstrapRestoreFrom = true, parsed.String()
 		return runRestoringFounder(ctx, url, cfg)
 	}
 	if len(cfg.Join) > 0 {
@@ -66,6 +66,9 @@ func runRestoringFounder(ctx context.Context, url string, cfg node.Config) error
 
 // restoreNode fills the data directory of a node from the bucket at url.
 func restoreNode(ctx context.Context, url string, cfg node.Config) error {
+	if !source.IsBucket(url) {
+		return ops.Usage("restore-from: expected a bucket URL, or a backup directory that exists and is mounted")
+	}
 	log := cfg.Logger
 	var logged time.Time
 	r, err := offline.Restore(ctx, api.RestoreRequest{

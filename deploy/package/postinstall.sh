@@ -19,6 +19,9 @@ if [ ! -e /etc/symkeep/symkeep.env ]; then
 		# A single server needs only this. Other machines then need a token for everything but symbols.
 		#SYMKEEP_HTTP_ADDR=:8480
 
+		# Back up continuously to this directory, which must exist and belong to the user symkeep.
+		#SYMKEEP_BACKUP_DIR=/mnt/backup
+
 		# The name that other machines use, if it is not the hostname. Required in a cluster.
 		#SYMKEEP_ADVERTISE=sym-a.example.org
 

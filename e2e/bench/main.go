@@ -44,7 +44,7 @@ type config struct {
 
 	released string // the executable of the previous release, which some parts compare with
 
-	scale int // percent of the full size of the files of the studio part
+	scale int // percent of the full size of the files of the studio part, and of the bucket part's backup
 
 	shareFiles int // on the larger file share of the share part
 
@@ -70,7 +70,7 @@ type part struct {
 var parts = []part{
 	{"serve", serve}, {"first", firstDownloads}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
-	{"bucket", withBucket((*bucketStage).coldFile)}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
+	{"bucket", bucketSpeed}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
 	{"nightly", nightly}, {"farm", farm}, {"studio", studio}, {"share", shareLatency}, {"backlog", backlog},
 }
 
@@ -101,11 +101,11 @@ func main() {
 	flag.StringVar(&cfg.base, "base", "", "another build of symkeep: compare the speed with it, instead of measuring the parts")
 	flag.StringVar(&cfg.released, "released", "", "the previous release from scripts/build-commit.sh, for the parts push, nightly, farm, studio and backlog")
 	flag.IntVar(&cfg.messages, "messages", 10_000, "number of queued notifications in the backlog part")
-	flag.IntVar(&cfg.scale, "scale", 100, "size of the studio part's files, in percent")
+	flag.IntVar(&cfg.scale, "scale", 100, "size of the studio part's files and of the bucket part's backup, in percent")
 	flag.IntVar(&cfg.pairs, "pairs", 17, "of each step, with -base")
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+
 		"or one step of the part push: first, slow, pdb, tree or far; or of the part nightly: sources, binaries or lookups; "+
-		"or of the studio part: pdb, gateway or cached; "+
+		"or of the studio part: pdb, gateway or cached; or of the bucket part: cold or directory; "+
 		"or steps of the years part: push, lookups, snapshot, backup, retention, join; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")
 	flag.IntVar(&cfg.dumps, "dumps", 1000, "of the part crashes; at least 20")

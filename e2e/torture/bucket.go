@@ -11,43 +11,34 @@ import (
 	"symkeep/e2e/torture/internal/faultybucket"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/sys/sleep"
 )
 
 func bucketCredentials(dir string) string { return filepath.Join(dir, "bucket-credentials") }
 
-// startBucket gives the cluster a bucket, and a retention rule. Files become cold after a sixth of the run. The caller closes the bucket.
-func startBucket(ctx context.Context, cfg config, c *crew) (*faultybucket.Bucket, error) {
-	b, err := faultybucket.Start(ctx, c.rig.Outside(), bucketCredentials(cfg.dir), cfg.seed, func(damage string) { c.tally.count("bucket", damage) })
-	if err != nil {
-		return nil, err
-	}
-	err = c.operate(ctx, func(ctx context.Context, at *api.Client) error {
+// A faultyBucket is an S3 server or a backup directory.
+type faultyBucket interface {
+	URL() string
+	Faults() []faultybucket.Fault
+	Contents(context.Context) (map[catalog.Digest]bool, error)
+	Close()
+}
+
+// useBucket gives the cluster a bucket, and a retention rule. Files become cold after a sixth of the run.
+func useBucket(ctx context.Context, cfg config, c *crew, b faultyBucket) error {
+	return c.operate(ctx, func(ctx context.Context, at *api.Client) error {
 		_, err := at.SetRetention(ctx, expiryRule)
 		if err == nil {
 			_, err = at.SetBucket(ctx, api.SetBucketRequest{URL: b.URL(), KeepLocalMillis: new(cfg.duration.Milliseconds() / 6), AllowUnversioned: true})
 		}
 		return err
 	})
-	if err != nil {
-		b.Close()
-		return nil, err
-	}
-	return b, nil
-}
-
-var bucketFaults = []struct {
-	name string
-	buckettest.Faults
-}{
-	{"slow", buckettest.Faults{Latency: 700 * time.Millisecond, Rate: 200_000}}, {"down", buckettest.Faults{Down: true}},
-	{"hanging", buckettest.Faults{Hang: true}}, {"503", buckettest.Faults{Busy: 0.6}}, {"cut bodies", buckettest.Faults{Cut: 0.6}},
 }
 
 // disturbBucket runs each fault once, with a backup and a comparison. It pauses while the cluster is slow to heal.
 func (c *client) disturbBucket(ctx context.Context) {
-	for _, i := range c.random.Perm(len(bucketFaults)) {
+	faults := c.bucket.Faults()
+	for _, i := range c.random.Perm(len(faults)) {
 		if c.rest(ctx, 6*time.Second); ctx.Err() != nil || c.held.Load() {
 			continue
 		}
@@ -55,10 +46,10 @@ func (c *client) disturbBucket(ctx context.Context) {
 		_, _ = c.pool.at(c.anyURL()).StartBucketBackup(asking) // the node may be down
 		_, _ = c.pool.at(c.anyURL()).StartBucketCompare(asking)
 		cancel()
-		c.tally.count("bucket", bucketFaults[i].name)
-		c.bucket.SetFaults(bucketFaults[i].Faults)
+		c.tally.count("bucket", faults[i].Name)
+		c.tally.check(faults[i].Begin())
 		c.rest(ctx, 6*time.Second)
-		c.bucket.SetFaults(buckettest.Faults{})
+		c.tally.check(faults[i].End())
 	}
 }
 

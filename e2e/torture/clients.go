@@ -17,7 +17,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/e2e/torture/internal/faultybucket"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
@@ -39,7 +38,7 @@ type workload struct {
 	tally   *tally
 	pool    *pool
 	vendor  *vendor
-	bucket  *faultybucket.Bucket      // nil if the cluster has none
+	bucket  faultyBucket              // nil if the cluster has none
 	purger  *purger                   // only with a bucket
 	midway  func(l load, addr string) // see crew.midway
 

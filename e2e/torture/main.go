@@ -6,7 +6,8 @@
 // told has to be true at every node ever after. Clients also upload chunks, read
 // the files of an upstream, and send crashes. The cluster has a faulty bucket with
 // cold files, a retention rule, and a client that purges. The bucket can hide a lost
-// copy, so also run with -bucket=false after a change to replication.
+// copy, so also run with -bucket=false after a change to replication. With -directory,
+// the bucket is a backup directory on a mount that is slow, fails, hangs and disappears.
 //
 //	go run ./e2e/torture -seed 1 -duration 5m
 //
@@ -32,6 +33,7 @@ import (
 	"time"
 
 	"symkeep/e2e/rig"
+	"symkeep/e2e/torture/internal/faultybucket"
 	"symkeep/internal/store/bucket/buckettest"
 )
 
@@ -44,16 +46,17 @@ const (
 
 // A config is one run.
 type config struct {
-	seed     uint64
-	duration time.Duration // of the whole run, the audit included; about
-	nodes    int           // 0: the seed chooses
-	bin      string        // symkeep with the tag "faults"; built when empty
-	race     bool          // bin must have the race detector
-	bucket   bool
-	halfDead bool
-	dir      string
-	mail     string // scripts/mailserver.sh
-	from     int    // first phase to run
+	seed      uint64
+	duration  time.Duration // of the whole run, the audit included; about
+	nodes     int           // 0: the seed chooses
+	bin       string        // symkeep with the tag "faults"; built when empty
+	race      bool          // bin must have the race detector
+	bucket    bool
+	directory bool // the bucket is a backup directory
+	halfDead  bool
+	dir       string
+	mail      string // scripts/mailserver.sh
+	from      int    // first phase to run
 }
 
 func main() {
@@ -67,6 +70,7 @@ func main() {
 	flag.StringVar(&cfg.bin, "bin", "", "symkeep, built with -tags faults; built when empty")
 	flag.BoolVar(&cfg.race, "race", false, "build the nodes with the race detector; with -bin, require it")
 	flag.BoolVar(&cfg.bucket, "bucket", true, "give the cluster a faulty bucket, and cold files")
+	flag.BoolVar(&cfg.directory, "directory", false, "use a backup directory on a faulty FUSE mount as the bucket")
 	flag.BoolVar(&cfg.halfDead, "half-dead", true, "end with three faults of a node that keeps gossiping, which add about three minutes")
 	flag.StringVar(&cfg.dir, "dir", "", "for data and logs, on a file system that syncs (default tmp/torture-SEED)")
 	flag.StringVar(&cfg.mail, "mailserver", "scripts/mailserver.sh", "the script that runs a mail server")
@@ -98,6 +102,7 @@ func (c *config) complete(ctx context.Context) error {
 	if c.nodes == 0 {
 		c.nodes = 3 + 2*int(c.seed%2) // seed 1, which CI runs, has five
 	}
+	c.bucket = c.bucket || c.directory
 	if c.dir == "" {
 		c.dir = filepath.Join("tmp", fmt.Sprintf("torture-%d", c.seed))
 	}
@@ -154,7 +159,14 @@ func run(ctx context.Context, cfg config, t *tally) (err error) {
 	if err := cfg.checkProgram(t); err != nil {
 		return err
 	}
-	r, box, c, err := build(ctx, cfg, t)
+	var backups faultyBucket
+	if cfg.directory { // nodes claim it as soon as they start
+		if backups, err = faultybucket.MountDirectory(filepath.Join(cfg.dir, "backup")); err != nil {
+			return err
+		}
+		defer backups.Close()
+	}
+	r, box, c, err := build(ctx, cfg, backups, t)
 	if err != nil {
 		return err
 	}
@@ -164,12 +176,18 @@ func run(ctx context.Context, cfg config, t *tally) (err error) {
 		return err
 	}
 	defer w.vendor.server.Close()
-	if cfg.bucket {
-		if w.bucket, err = startBucket(ctx, cfg, c); err != nil {
+	if cfg.bucket && !cfg.directory {
+		backups, err = faultybucket.Start(ctx, r.Outside(), bucketCredentials(cfg.dir), cfg.seed, func(damage string) { t.count("bucket", damage) })
+		if err != nil {
 			return err
 		}
-		defer w.bucket.Close()
-		w.purger = newPurger(w, cfg.seed)
+		defer backups.Close()
+	}
+	if cfg.bucket {
+		if err := useBucket(ctx, cfg, c, backups); err != nil {
+			return err
+		}
+		w.bucket, w.purger = backups, newPurger(w, cfg.seed)
 	}
 	w.midway = c.midway
 	err = torture(ctx, cfg, c, w, box)

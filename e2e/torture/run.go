@@ -27,8 +27,8 @@ const (
 	reserve   = 55 * time.Second  // for the audit
 )
 
-// build makes hosts, one of them a spare, and starts a cluster of the others.
-func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox, c *crew, err error) {
+// build makes hosts, one of them a spare, and starts a cluster of the others. directory may be nil.
+func build(ctx context.Context, cfg config, directory faultyBucket, t *tally) (r *rig.Rig, box *mailbox, c *crew, err error) {
 	total := cfg.nodes + 1
 	kinds := diskKinds(cfg.seed, total)
 	bin, err := withNames(cfg)
@@ -39,6 +39,9 @@ func build(ctx context.Context, cfg config, t *tally) (r *rig.Rig, box *mailbox,
 	rc := rig.Config{
 		Dir: filepath.Join(cfg.dir, "hosts"), Hosts: total, Bin: bin, Seed: cfg.seed, Disks: map[int]rig.Disk{}, Env: []string{raceLog(cfg.dir).Env()},
 		Flags: []string{"--cache-bytes", "8388608", "--replicas", fmt.Sprint(replicas), "--bucket-credentials-file", bucketCredentials(cfg.dir)},
+	}
+	if directory != nil {
+		rc.Flags = append(rc.Flags, "--backup-dir", directory.URL())
 	}
 	for i, k := range kinds {
 		rc.Disks[i+1] = rig.Disk{Kind: k}

@@ -93,7 +93,7 @@ const RestorePatience = 10 * time.Minute
 
 // A RestoreRequest says from which backup to create the first node of a new cluster.
 type RestoreRequest struct {
-	Source  string    // a backup file, or the URL of a bucket
+	Source  string    // a backup file, a backup directory, or the URL of a bucket
 	DataDir string    // of the new node; empty, or from an interrupted restore of the same source
 	Blobs   []string  // directories with packed blobs: backups of blobs, or old data directories; for a file, the default is BlobsNextTo
 	Before  time.Time // selects the newest backup of a bucket that is older; zero selects the newest of all

@@ -17,6 +17,7 @@ type BucketStatus struct {
 	WaitingSeconds   int64    `json:"waiting_seconds,omitempty"` // since the oldest of them was pushed
 	Problems         []string `json:"problems,omitempty"`        // of the cluster, and of single nodes
 	Unchecked        bool     `json:"unchecked,omitempty"`       // since its start, this node could not check that the newest backup is its own
+	Directory        string   `json:"directory,omitempty"`       // the --backup-dir setting of the node that has answered, even if the cluster doesn't use it
 
 	// NotBackingUp is set while the cluster saves no backups.
 	NotBackingUp *NotBackingUp `json:"not_backing_up,omitempty"`

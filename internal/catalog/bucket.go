@@ -43,10 +43,18 @@ type BucketProof struct {
 
 // BucketSettings say where the bucket is, and when blobs become cold. They contain no secret.
 type BucketSettings struct {
-	URL              string `json:"url"`                     // empty if the cluster has no bucket
+	URL              string `json:"url"`                     // of S3 or Azure, or the path of a backup directory; empty if the cluster has no bucket
 	KeepLocalMillis  int64  `json:"keep_local_ms,omitempty"` // a blob becomes cold this long after its last push; 0 means never
 	Versioned        bool   `json:"versioned"`               // the bucket kept deleted objects when it was last tested
 	AllowUnversioned bool   `json:"allow_unversioned,omitempty"`
+
+	SameDisk         bool   `json:"same_disk,omitempty"`         // the backup directory is on the disk of a node's data, so it is no safe backup
+	RemovedDirectory string `json:"removed_directory,omitempty"` // the backup directory that an operator has removed; nodes don't claim it again
+}
+
+// IsDirectory reports whether the bucket is a backup directory.
+func (s BucketSettings) IsDirectory() bool {
+	return s.URL != "" && !strings.HasPrefix(s.URL, "s3://") && !strings.HasPrefix(s.URL, "azure://")
 }
 
 // BucketCounts count the referenced blobs that the bucket has, and their packed bytes.
@@ -116,7 +124,8 @@ func (b Bucket) BackedUpIndex() uint64 {
 
 // Evicts reports whether more blobs may become cold.
 func (b Bucket) Evicts() bool {
-	return b.Writable() && b.KeepLocalMillis > 0 && (b.Versioned || b.AllowUnversioned) && b.Expires == "" && b.Chain.Objector == ""
+	keepsObjects := (b.Versioned || b.AllowUnversioned) && b.Expires == "" && !b.SameDisk
+	return b.Writable() && b.KeepLocalMillis > 0 && keepsObjects && b.Chain.Objector == ""
 }
 
 // IsOld reports whether a blob with this time of its last push is old enough to be cold.

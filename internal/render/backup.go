@@ -22,7 +22,7 @@ func FolderBackup(st api.ClusterStatus, now time.Time) (found, do string) {
 		found = "a catalog backup started " + ago(now.Sub(b.Begun)) + ", but no backup is confirmed to include all blobs"
 		do = "run " + save + " with this version of symkeep, and check its exit status"
 	default:
-		found, do = "no backup has been recorded", "run `symkeep bucket set URL`, or "+save+" every night"
+		found, do = "no backup has been recorded", startBackups
 	}
 	if slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return !n.Running() }) {
 		found += "; an unreachable node may have a more recent record"

@@ -14,17 +14,28 @@ import (
 
 // Bucket prints the output of `symkeep bucket status`: one labeled row per fact, followed by any problems.
 func Bucket(w io.Writer, st api.BucketStatus) (err error) {
-	if st.URL == "" {
-		return Wrap(w, "", "the cluster has no bucket: run `symkeep bucket set URL` to start backups")
-	}
 	row := func(name string, parts ...string) {
 		err = errors.Join(err, Wrap(w, fmt.Sprintf("%-12s", name), strings.Join(parts, ", ")))
 	}
+	if st.URL == "" {
+		err = Wrap(w, "", withoutBucket(st))
+		for _, p := range st.Problems {
+			row("problem", p)
+		}
+		return err
+	}
 	row("bucket", st.URL)
-	if st.Versioned {
+	switch {
+	case st.SameDisk:
+		f := sameDisk(st)
+		row("not safe", f.Found+"; "+f.Do)
+	case st.Versioned:
 		row("versioning", "on")
-	} else {
+	default:
 		row("versioning", "off, so deleted objects cannot be recovered")
+	}
+	if st.Directory != "" && !st.IsDirectory() {
+		row("unused", "--backup-dir "+st.Directory, "because the cluster has a bucket")
 	}
 	stopped := st.NotBackingUp
 	if stopped != nil || st.Backup.At.IsZero() {
@@ -79,6 +90,26 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		}
 	}
 	return err
+}
+
+// withoutBucket says how a cluster without a bucket gets backups.
+func withoutBucket(st api.BucketStatus) string {
+	switch {
+	case st.Directory == "":
+		return "the cluster has no bucket: to start backups, " + startBackups
+	case len(st.Problems) > 0:
+		return "the cluster has no bucket"
+	}
+	return "the cluster has no bucket: to back up to this node's --backup-dir, run `symkeep bucket set " + st.Directory + "`"
+}
+
+const startBackups = "set the node option SYMKEEP_BACKUP_DIR, or run `symkeep bucket set URL`"
+
+func sameDisk(st api.BucketStatus) BucketFault {
+	return BucketFault{
+		Found: "the backup directory " + st.URL + " is on the same disk as a node's data, so one failure can destroy both",
+		Do:    "move the backup to another disk or a file server, and mount it at that path",
+	}
 }
 
 // KeptReason explains why a backup was kept when this cluster took over the bucket.
@@ -144,6 +175,9 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	if b.Compare.Faulty() {
 		f := FaultyComparison(b.Compare)
 		add(b.Backup.Index <= b.Compare.Index, f.Found, f.Do)
+	}
+	if b.SameDisk {
+		faults = append(faults, sameDisk(b))
 	}
 	return faults
 }

@@ -31,7 +31,11 @@ func bucketBackup(b api.BucketStatus) (found, do string) {
 	if faults := render.BucketFaults(b); len(faults) > 0 {
 		return faults[0].Found, faults[0].Do
 	}
-	return "the last backup to the bucket was made " + relative(time.Duration(b.BackupAgeSeconds)*time.Second), ""
+	place := "the bucket"
+	if b.IsDirectory() {
+		place = "the backup directory"
+	}
+	return "the last backup to " + place + " was made " + relative(time.Duration(b.BackupAgeSeconds)*time.Second), ""
 }
 
 func newRestoreView(st api.ClusterStatus) *restoreView {

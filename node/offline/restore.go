@@ -19,10 +19,10 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/source"
 	"symkeep/internal/store/lineage"
 	"symkeep/internal/sys/acl"
 	"symkeep/internal/sys/durable"
-	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/node/internal/datadir"
@@ -40,12 +40,12 @@ const freezeTime = lineage.Freeze
 // has none of the blobs. After an error, the same backup can be restored into the same directory again. No node may run on
 // any of the directories.
 //
-// The backup is a file or a bucket. Restore only reads from a bucket, and leaves it to the nodes to download the blobs. log may be nil.
+// The backup is a file, or a bucket, which may be a directory. Restore only reads from a bucket, and leaves it to the nodes to download the blobs. log may be nil.
 func Restore(ctx context.Context, req api.RestoreRequest, log *slog.Logger) (api.RestoreResult, error) {
 	r := &restore{cfg: req, log: cmp.Or(log, slog.New(slog.DiscardHandler)), result: api.RestoreResult{DataDir: req.DataDir}}
 	r.corrupt = map[catalog.Digest]bool{}
 	run := r.fromFile
-	if localpath.IsURL(req.Source) {
+	if source.IsBucket(req.Source) {
 		run = r.fromBucket
 	}
 	if err := run(ctx); err != nil {

@@ -32,7 +32,10 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	}
 	u := r.bucket.URL()
 	defer r.bucket.Close()
-	if err := r.readHistory(ctx); err != nil {
+	switch err := r.readHistory(ctx); {
+	case errors.Is(err, bucket.ErrNoBackup):
+		return fmt.Errorf("%v; to use a file from `symkeep backup save`, pass that file: %w", err, catalog.ErrNotFound)
+	case err != nil:
 		return err
 	}
 	var lastResort catalog.ChainLink // the newest backup that is intact as a file, but has a corrupt catalog

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +18,6 @@ import (
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/store/bucket/source"
-	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -27,10 +28,10 @@ func listCommand(env ops.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [URL|DIR]",
 		Short: "list the backups in a bucket or a directory",
-		Long: "List the backups in the cluster's bucket, oldest first. If you pass a bucket URL, the command\n" +
-			"reads the bucket directly, so it also works when the cluster is gone. If you pass a directory, it\n" +
-			"lists the backup files there. LEVEL is the feature level, which the symkeep version that restores\n" +
-			"the backup must support.\n\n" +
+		Long: "List the backups in the cluster's bucket, oldest first. If you pass a bucket URL or a directory,\n" +
+			"the command reads it directly, so it also works when the cluster is gone. In a directory, it also\n" +
+			"lists the files from `symkeep backup save`. LEVEL is the feature level, which the symkeep version\n" +
+			"that restores the backup must support.\n\n" +
 			"To use one of the backups, pass its NAME to the --object flag of `symkeep backup restore` or\n" +
 			"`symkeep backup verify`. Listing does not verify the backups.",
 		Example: "  symkeep backup list --server https://symbols:8480\n" +
@@ -42,7 +43,8 @@ func listCommand(env ops.Env) *cobra.Command {
 			case len(args) == 0:
 				list, err = r.listThroughCluster(cmd.Context())
 			case isFolder(args[0]):
-				list.Backups, err = r.listDirectory(cmd.Context(), args[0])
+				req.Source = args[0]
+				list.Backups, err = r.listDirectory(cmd.Context(), req)
 			default:
 				req.Source = args[0]
 				list.Backups, err = listBucket(cmd.Context(), req)
@@ -71,10 +73,10 @@ func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err 
 
 // listBucket lists the backups by reading the bucket directly, without a cluster.
 func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
-	if !localpath.IsURL(req.Source) {
-		return nil, ops.Usage("%q is not a bucket URL: to inspect a backup file, run `symkeep backup verify FILE`", req.Source)
+	if !source.IsBucket(req.Source) {
+		return nil, ops.Usage("%q is not a bucket URL or a directory: to inspect a backup file, run `symkeep backup verify FILE`", req.Source)
 	}
-	if _, err := bucket.Parse(req.Source); err != nil {
+	if _, err := source.Parse(req.Source); err != nil {
 		return nil, ops.Usage("%w", err)
 	}
 	b, err := source.Open(req.Source, req, nil)
@@ -85,10 +87,15 @@ func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEn
 	return repo.ListBackups(ctx, b, backupfile.ReadFeatureLevel)
 }
 
-func (r *run) listDirectory(ctx context.Context, dir string) (entries []catalog.BackupEntry, err error) {
-	files, err := backupsIn(ctx, dir, func(err error) { _ = render.Wrap(r.env.Stderr, "warning: ", err.Error()) })
-	if err == nil && len(files) == 0 {
-		return nil, ops.Usage("%s contains no backup files: pass the directory of the FILE that you gave to `symkeep backup save`", dir)
+// listDirectory lists the backups that nodes and `symkeep backup save` have written to a directory.
+func (r *run) listDirectory(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
+	entries, err := listBucket(ctx, req)
+	if err != nil && !errors.Is(err, bucket.ErrNoBackup) {
+		return nil, err
+	}
+	files, err := backupsIn(ctx, req.Source, func(err error) { _ = render.Wrap(r.env.Stderr, "warning: ", err.Error()) })
+	if err == nil && len(entries)+len(files) == 0 {
+		return nil, ops.Usage("%s contains no backup files: pass a node's --backup-dir, or the directory of the FILE that you gave to `symkeep backup save`", req.Source)
 	}
 	for _, f := range files {
 		missing, err := missingBlobs(f)
@@ -97,6 +104,7 @@ func (r *run) listDirectory(ctx context.Context, dir string) (entries []catalog.
 		}
 		entries = append(entries, catalog.BackupEntry{Key: f.path, Saved: f.Created, Bytes: f.bytes, MissingBlobs: missing, Feature: f.Feature, ClusterID: f.ClusterID})
 	}
+	slices.SortStableFunc(entries, func(a, b catalog.BackupEntry) int { return a.Saved.Compare(b.Saved) })
 	return entries, err
 }
 

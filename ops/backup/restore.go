@@ -15,8 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/store/bucket"
-	"symkeep/internal/sys/localpath"
+	"symkeep/internal/store/bucket/source"
 	"symkeep/ops"
 )
 
@@ -25,14 +24,14 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	var before string
 	var json bool
 	c := &cobra.Command{
-		Use:   "restore FILE|URL",
-		Short: "create the first node of a new cluster from a backup file or a bucket",
+		Use:   "restore DIR|URL|FILE",
+		Short: "create the first node of a new cluster from a backup",
 		Long: "Recover from the loss of a cluster by creating the first node of a NEW cluster in an empty data\n" +
 			"directory. Then start `symkeep node` on that directory without --join, and join new nodes to it.\n" +
 			"The new cluster has a new ID, so it rejects agents and nodes that belong to the old one.\n\n" +
-			"With a bucket URL, only the newest valid catalog is downloaded. The nodes serve files from the\n" +
-			"bucket while they download their blobs. The new cluster does not write to the bucket until you run\n" +
-			"`symkeep bucket take-over`.\n\n" +
+			"With a backup directory or a bucket URL, only the newest valid catalog is copied. The nodes serve\n" +
+			"files from the backup while they copy their blobs. The new cluster does not write there until you\n" +
+			"run `symkeep bucket take-over`.\n\n" +
 			"With a FILE, blobs are verified and then linked or copied from the directory blobs next to it, or\n" +
 			"from the --blobs directories, which can also be the data directories of stopped nodes. If you pass\n" +
 			"the credentials of the cluster's bucket, missing blobs are looked up there.\n\n" +
@@ -45,9 +44,10 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			"backup in the bucket was corrupt, or if another cluster's backup there contains additional packages.\n" +
 			"The data directory is still usable in these cases. The exit status is also 1 if the only available\n" +
 			"catalog is corrupt.",
-		Example: "  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep\n" +
+		Example: "  symkeep backup restore /mnt/backup --data-dir /var/lib/symkeep\n" +
+			"  symkeep backup restore /backup/symkeep.bak --data-dir /var/lib/symkeep\n" +
 			"  symkeep backup restore s3://symbols --data-dir /var/lib/symkeep --bucket-credentials-file keys",
-		Args: ops.Args(1, 1, "one file or URL"),
+		Args: ops.Args(1, 1, "one directory, URL or file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Source = args[0]
 			if err := completeRequest(&req, before); err != nil {
@@ -86,7 +86,7 @@ func bucketSourceFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
 
 // limitPatience keeps the restore of a file from waiting for its cluster's bucket, which may be gone, unless the user asks for that.
 func limitPatience(f *pflag.FlagSet, req *api.RestoreRequest) {
-	if !localpath.IsURL(req.Source) && !f.Changed("max-outage") {
+	if !source.IsBucket(req.Source) && !f.Changed("max-outage") {
 		req.BucketPatience = 0
 	}
 }
@@ -102,8 +102,8 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 	if err := ops.NeedDataDir(req.DataDir); err != nil {
 		return err
 	}
-	if localpath.IsURL(req.Source) {
-		if _, err := bucket.Parse(req.Source); err != nil {
+	if source.IsBucket(req.Source) {
+		if _, err := source.Parse(req.Source); err != nil {
 			return ops.Usage("%w", err)
 		}
 	} else if before != "" {
@@ -112,9 +112,9 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 	if req.BucketPatience < 0 {
 		return ops.Usage("--max-outage %s: the duration must not be negative", req.BucketPatience)
 	}
-	if _, ok := catalog.ParseCatalogKey(req.Object); req.Object != "" && (!ok || before != "" || !localpath.IsURL(req.Source)) {
+	if _, ok := catalog.ParseCatalogKey(req.Object); req.Object != "" && (!ok || before != "" || !source.IsBucket(req.Source)) {
 		return ops.Usage("--object %.80q: expected a name such as catalog/20260131T120000Z.bak.zst; this flag "+
-			"requires a bucket URL and cannot be combined with --saved-before", req.Object)
+			"requires a backup directory or bucket URL, and cannot be combined with --saved-before", req.Object)
 	}
 	if before != "" {
 		if req.Before, err = time.Parse(time.RFC3339, before); err != nil {

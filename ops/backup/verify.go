@@ -14,7 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/sys/localpath"
+	"symkeep/internal/store/bucket/source"
 	"symkeep/ops"
 	"symkeep/raftfsm"
 	backupfile "symkeep/raftfsm/backup"
@@ -25,24 +25,25 @@ func verifyCommand(env ops.Env) *cobra.Command {
 	var blobs blobsChoice
 	var req api.RestoreRequest
 	c := &cobra.Command{
-		Use:   "verify FILE|URL",
-		Short: "check that a backup file or a bucket backup can be restored",
+		Use:   "verify DIR|URL|FILE",
+		Short: "check that a backup can be restored",
 		Long: "Check that a backup can be restored before you need it. The command reads the backup the same way\n" +
 			"a restore does and checks its catalog for consistency. The catalog is extracted to the system's\n" +
 			"temporary directory.\n\n" +
-			"With a bucket URL, every blob is downloaded and verified as well. This does not require a cluster\n" +
-			"and does not modify the bucket.\n\n" +
+			"With a backup directory or a bucket URL, every blob is read and verified as well. This does not\n" +
+			"require a cluster and does not modify the backup.\n\n" +
 			"With a FILE, every blob is verified in the directory blobs next to it, or in --blobs. Blobs that are\n" +
 			"not there are read from the cluster's bucket, if you pass its credentials.\n\n" +
 			"Unless you pass --catalog-only, exit status 0 means that a restore would serve every file.",
-		Example: "  symkeep backup verify /backup/symkeep.bak\n" +
+		Example: "  symkeep backup verify /mnt/backup\n" +
+			"  symkeep backup verify /backup/symkeep.bak\n" +
 			"  symkeep backup verify s3://symbols --bucket-credentials-file keys",
-		Args: ops.Args(1, 1, "one file or URL"),
+		Args: ops.Args(1, 1, "one directory, URL or file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch isURL := localpath.IsURL(args[0]); {
-			case isURL && blobs != (blobsChoice{}):
+			switch isBucket := source.IsBucket(args[0]); {
+			case isBucket && blobs != (blobsChoice{}):
 				return ops.Usage("--blobs and --catalog-only can only be used with a backup file, because a bucket contains its own blobs")
-			case isURL:
+			case isBucket:
 				req.Source = args[0]
 				return r.verifyBucket(cmd.Context(), req)
 			case req.Object != "":

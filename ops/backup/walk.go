@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/sys/localpath"
 )
 
@@ -40,6 +41,7 @@ func (w walk) folder(ctx context.Context, folder string, depth int) error {
 		name, path := e.Name(), filepath.Join(folder, e.Name())
 		var err error
 		switch {
+		case isNodesCatalog(folder, name):
 		case e.Type().IsRegular() || !isFolder(path):
 			err = w.visit(path, depth)
 		case depth < searchDepth && name[0] != '.' && (!hasBlobs || len(name) != 2):
@@ -50,4 +52,14 @@ func (w walk) folder(ctx context.Context, folder string, depth int) error {
 		}
 	}
 	return nil
+}
+
+// isNodesCatalog reports whether a file is one of the catalogs in a node's --backup-dir. Their blobs have other names than those of
+// `symkeep backup save`, so both kinds of backup can share a directory.
+func isNodesCatalog(folder, name string) bool {
+	if _, ok := catalog.ParseCatalogKey(filepath.Base(folder) + "/" + name); !ok {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(filepath.Dir(folder), catalog.OwnerKey))
+	return err == nil
 }

@@ -124,7 +124,11 @@ func writeStatus(w io.Writer, v view) error {
 		render.Count(v.Blobs, "blob"), short, v.Layout, render.Replicas(v.Replicas, len(v.Nodes)), render.Count(v.MailQueue, "notification")))
 	render.Wrap(b, "", accessText(v.Access))
 	if v.Bucket != nil {
-		render.Wrap(b, "backup: ", v.Bucket.BackupText()+"; bucket "+v.Bucket.URL)
+		place := v.Bucket.URL
+		if v.Bucket.SameDisk {
+			place += ", which is not safe, because it is on the same disk as the data"
+		}
+		render.Wrap(b, "backup: ", v.Bucket.BackupText()+"; bucket "+place)
 	}
 	writeUpstreams(b, v.Upstreams)
 	for _, text := range unusual(v.ClusterStatus) {

@@ -42,7 +42,7 @@ func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 		part.Retention, part.PinTags = all.Retention, all.PinTags
 	case catalog.SectionBucket:
 		bucket := head.Bucket.BucketSettings
-		bucket.Versioned = false
+		bucket.Versioned, bucket.SameDisk = false, false
 		return schema.MustJSON(bucket), nil
 	case catalog.SectionUpstreams:
 		contents := schema.MustJSON(append([]catalog.Upstream{}, head.Upstreams...))

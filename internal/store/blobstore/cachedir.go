@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/volume"
 )
 
 // This file manages the directory of a Cache. The directory may be a mount or a link to another disk, may contain the files of other
@@ -111,7 +112,7 @@ func (c *Cache) pauseCaching(err error) {
 }
 
 // onOtherDisk reports whether the directory is on another file system than the store.
-func (c *Cache) onOtherDisk() bool { return onDifferentDisks(c.dir, c.store.cfg.Dir) }
+func (c *Cache) onOtherDisk() bool { return volume.Differ(c.dir, c.store.cfg.Dir) }
 
 // diskExcess returns by how many bytes the disk of the directory is too full for caches. It is negative if there is room.
 func (c *Cache) diskExcess() (int64, error) {

@@ -1,10 +1,11 @@
-// Package bucket stores objects in an S3-compatible bucket or in a container of Azure Blob Storage. It retries, resumes, and ends
-// stalled requests. It knows nothing about the content or the keys of the objects.
+// Package bucket stores objects in an S3-compatible bucket, a container of Azure Blob Storage, or a directory. It retries, resumes,
+// and ends stalled requests. It knows nothing about the content or the keys of the objects.
 //
 // Credentials come from one file, or from the role of the machine if the caller asks for it. The package never searches for them.
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -13,7 +14,7 @@ import (
 	"time"
 )
 
-// Access says how this machine reaches a bucket. It needs either CredentialsFile or Role.
+// Access says how this machine reaches a bucket. S3 and Azure need either CredentialsFile or Role.
 type Access struct {
 	CredentialsFile string
 	Role            bool              // use the AWS role or Azure identity of the instance, task or pod
@@ -26,7 +27,14 @@ type Access struct {
 	Patience time.Duration
 	// Waiting, if set, gets the error before each pause of Patience. Concurrent reads call it concurrently.
 	Waiting func(error)
+
+	Directory       URL             // the only directory that may be changed; any other can only be read
+	DirectoryClient DirectoryClient // nil makes the system calls in this process
+	DataDir         string          // see Traits.SameDisk
+	MayBeEmpty      bool            // the directory is new, so it may have no backup; otherwise that gives ErrNoBackup
 }
+
+func (a Access) stallLimit() time.Duration { return cmp.Or(a.Stall, 30*time.Second) }
 
 // An Object is an entry of a listing, or the result of Stat.
 type Object struct {
@@ -44,7 +52,6 @@ type Object struct {
 type service interface {
 	// put reports whether the object got a version id.
 	put(ctx context.Context, key string, p part) (versioned bool, err error)
-	beginUpload(ctx context.Context, key string) (upload, error)
 	// get takes a value of the header Range, or "" for the whole object.
 	get(ctx context.Context, key, byteRange string) (io.ReadCloser, http.Header, error)
 	// list begins at *cursor and advances it, so that another call continues after a failure.
@@ -52,6 +59,14 @@ type service interface {
 	// remove reports whether the versions of the object remain, if it has any.
 	remove(ctx context.Context, key string) (versionsRemain bool, err error)
 }
+
+// A remoteService sends objects over a network, so it has the server verify their MD5, and sends large ones in parts.
+type remoteService interface {
+	service
+	beginUpload(ctx context.Context, key string) (upload, error)
+}
+
+var _, _ remoteService = (*s3)(nil), (*azure)(nil)
 
 // A Bucket is safe for concurrent use. Its keys are relative to the prefix of its URL.
 type Bucket struct {
@@ -66,6 +81,8 @@ type Bucket struct {
 // Open reads the files of a, and sends no request.
 func Open(u URL, a Access) (*Bucket, error) {
 	switch {
+	case u.IsDirectory():
+		return &Bucket{url: u, access: a, transport: &transport{}, credentials: &credentialsFile{}, service: newFolder(u, a)}, nil
 	case a.Role && a.CredentialsFile != "":
 		return nil, &failure{ErrRefused, "both --bucket-credentials-file and --bucket-role are set: remove one"}
 	case !a.Role && a.CredentialsFile == "":

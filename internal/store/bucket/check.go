@@ -16,6 +16,7 @@ const probeText = "symkeep wrote this object to test the bucket. You can delete 
 type Traits struct {
 	Versioned bool   // the bucket keeps deleted objects
 	Expires   string // as in Object, for a small object below "check/"; a rule for another prefix or size shows only in Stat
+	SameDisk  bool   // the bucket is a directory on the disk of Access.DataDir
 }
 
 // Check tests that this machine can write, read, list and delete, and that the server refuses a wrong MD5. It uses objects below
@@ -28,6 +29,9 @@ func (b *Bucket) Check(ctx context.Context) (Traits, error) {
 		}
 		if err := b.checkList(ctx, key); err != nil {
 			return err
+		}
+		if b.url.IsDirectory() {
+			return nil
 		}
 		return b.checkWrongMD5(ctx, p)
 	})
@@ -49,6 +53,15 @@ func (b *Bucket) Check(ctx context.Context) (Traits, error) {
 // and a setting may exclude a prefix.
 func (b *Bucket) Probe(ctx context.Context) (Traits, error) {
 	return b.withProbe(ctx, probeKey(), func(part) error { return nil })
+}
+
+// ProbeWith is Probe, but calls look with the key of the object while it exists, so that other machines can try to see it.
+func (b *Bucket) ProbeWith(ctx context.Context, look func(key string)) (Traits, error) {
+	key := probeKey()
+	return b.withProbe(ctx, key, func(part) error {
+		look(key)
+		return nil
+	})
 }
 
 // CheckLargePut writes and deletes an object of 16 MiB below "check/". Put sends no larger request for objects of up to 156 GiB.
@@ -90,6 +103,10 @@ func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) erro
 		return Traits{}, err
 	}
 	o, failed := b.Stat(ctx, key)
+	sameDisk := false
+	if failed == nil {
+		sameDisk, failed = b.isOnDataDisk(ctx)
+	}
 	if failed == nil {
 		failed = test(p)
 	}
@@ -97,7 +114,7 @@ func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) erro
 	if err := cmp.Or(failed, err); err != nil {
 		return Traits{}, err
 	}
-	return Traits{Versioned: versioned && versionsRemain, Expires: o.Expires}, nil
+	return Traits{Versioned: versioned && versionsRemain, Expires: o.Expires, SameDisk: sameDisk}, nil
 }
 
 func (b *Bucket) checkRead(ctx context.Context, key string) error {

@@ -143,6 +143,9 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 		return fmt.Errorf("%s %q in the bucket: %w", verb, key, ctx.Err())
 	}
 	f := classify(err)
+	if b.url.IsDirectory() && errors.Is(f, ErrRefused) { // the problem concerns the whole directory
+		return f
+	}
 	text := fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))
 	if advice := b.rightsAdvice(verb); advice != "" && errors.Is(f, errDenied) {
 		text += ". " + advice

@@ -32,7 +32,7 @@ var urls = map[string]string{
 	"s3://symbols/a/../b":                          "prefix",
 	"s3://symbols/a&region=b":                      "prefix",
 	"azure://acme":                                 "container",
-	"/mnt/backup":                                  "unrecognized",
+	"mnt/backup":                                   "unrecognized",
 }
 
 func TestParse(t *testing.T) {

@@ -44,11 +44,16 @@ func newPart(source io.ReaderAt, offset, size int64) (part, error) {
 
 func (p part) reader() io.Reader { return io.NewSectionReader(p.source, p.offset, p.size) }
 
-// Put stores the first size bytes of r, which it reads concurrently. The server verifies their MD5.
+// Put stores the first size bytes of r, which it reads concurrently. A server verifies their MD5, and a directory syncs them.
 // If Put fails, the object may still have been stored, and on some servers an older object with this key is gone.
 func (b *Bucket) Put(ctx context.Context, key string, r io.ReaderAt, size int64) error {
+	remote, isRemote := b.service.(remoteService)
+	if !isRemote {
+		_, err := b.putWhole(ctx, key, part{source: r, size: size})
+		return err
+	}
 	if size > minPartSize {
-		return b.putInParts(ctx, key, r, size)
+		return b.putInParts(ctx, remote, key, r, size)
 	}
 	p, err := newPart(r, 0, size)
 	if err == nil {
@@ -87,10 +92,10 @@ func (b *Bucket) putWhole(ctx context.Context, key string, p part) (versioned bo
 	return versioned, err
 }
 
-func (b *Bucket) putInParts(ctx context.Context, key string, r io.ReaderAt, size int64) error {
+func (b *Bucket) putInParts(ctx context.Context, remote remoteService, key string, r io.ReaderAt, size int64) error {
 	var up upload
 	err := b.write(ctx, key, func() (err error) {
-		up, err = b.service.beginUpload(ctx, b.url.prefix+key)
+		up, err = remote.beginUpload(ctx, b.url.prefix+key)
 		return err
 	})
 	if err != nil {

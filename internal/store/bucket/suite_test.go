@@ -23,13 +23,13 @@ import (
 
 func TestDouble(t *testing.T) { suite(t, buckettest.Double(t)) }
 
-// suite has the tests that every kind of server passes.
+// suite has the tests that every kind of server passes. TestDirectory runs those that need no proxy.
 func suite(t *testing.T, s *buckettest.Server) {
 	b := open(t, s.URL, bucket.Access{CredentialsFile: s.CredentialsFile, Stall: 2 * time.Minute})
 	t.Run("objects", func(t *testing.T) { testObjects(t, b) })
 	t.Run("list", func(t *testing.T) { testList(t, b) })
 	t.Run("outage", func(t *testing.T) { testListThroughOutage(t, s) })
-	t.Run("cabinet", func(t *testing.T) { testCabinet(t, b, s.Proxy) })
+	t.Run("cabinet", func(t *testing.T) { testCabinet(t, b, func() int { return s.Proxy.Count("GET", "cabinet") }, 1) })
 	t.Run("cuts", func(t *testing.T) { testCuts(t, b, s.Proxy) })
 	t.Run("check", func(t *testing.T) { testCheck(t, b, s) })
 }
@@ -98,7 +98,7 @@ func testListThroughOutage(t *testing.T, s *buckettest.Server) {
 	}
 }
 
-func testCabinet(t *testing.T, b *bucket.Bucket, proxy *buckettest.Proxy) {
+func testCabinet(t *testing.T, b *bucket.Bucket, requests func() int, wantRequests int) {
 	raw := random(3 << 20)
 	f, err := os.Create(filepath.Join(t.TempDir(), "packed"))
 	must(t, err)
@@ -113,8 +113,8 @@ func testCabinet(t *testing.T, b *bucket.Bucket, proxy *buckettest.Proxy) {
 	r := b.Reader(t.Context(), "cabinet", info.PackedSize)
 	defer r.Close()
 	_, err = cab.Verify(t.Context(), r, r.Size())
-	if n := proxy.Count("GET", "cabinet"); err != nil || n != 1 {
-		t.Errorf("%d requests, want 1: %v", n, err)
+	if n := requests(); err != nil || n != wantRequests {
+		t.Errorf("%d requests, want %d: %v", n, wantRequests, err)
 	}
 	other := b.Reader(t.Context(), "cabinet", info.PackedSize+1)
 	defer other.Close()

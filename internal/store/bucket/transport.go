@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,7 +26,7 @@ type transport struct {
 }
 
 func newTransport(a Access) (*transport, error) {
-	t := &transport{a.Transport, cmp.Or(a.Stall, 30*time.Second)}
+	t := &transport{a.Transport, a.stallLimit()}
 	if t.next != nil {
 		return t, nil
 	}

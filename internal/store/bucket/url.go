@@ -3,12 +3,15 @@ package bucket
 import (
 	"errors"
 	"net/url"
+	"path"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"symkeep/internal/sys/lazyre"
 )
 
-const urlForms = "s3://BUCKET/PREFIX, s3://BUCKET/PREFIX?endpoint=https://HOST or azure://ACCOUNT/CONTAINER/PREFIX"
+const urlForms = "s3://BUCKET/PREFIX, s3://BUCKET/PREFIX?endpoint=https://HOST, azure://ACCOUNT/CONTAINER/PREFIX or the absolute path of a directory"
 
 var (
 	secretPattern   = lazyre.New(`(?i)@|%40|[?&;][^=&]*(sig|key|secret|token|password|credential)[^=&]*=`)
@@ -17,10 +20,12 @@ var (
 	prefixPattern   = lazyre.New(`^(\.?[\w=-][\w.=-]*/)*$`)
 	regionPattern   = lazyre.New(`^[\w-]{0,63}$`)
 	endpointPattern = lazyre.New(`^https?://([\w.-]+|\[[0-9a-f:]+\])(:\d{1,5})?(/[a-z0-9]+)?$`)
+	windowsPattern  = lazyre.New(`^([A-Za-z]:[\\/]|\\\\[^\\/])`)
 )
 
-// A URL names a bucket and a prefix in it. It contains no secret.
+// A URL names a bucket and a prefix in it, or a directory. It contains no secret.
 type URL struct {
+	dir        string // an absolute path; if it is set, nothing else is
 	account    string // of Azure; empty for S3
 	name       string // of the bucket or container
 	prefix     string // empty, or ends with a slash
@@ -35,10 +40,15 @@ type URL struct {
 //	s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION&style=path&sse=aws:kms&kms=KEY
 //	azure://ACCOUNT/CONTAINER/PREFIX?endpoint=https://HOST:PORT/ACCOUNT
 //
+// It also accepts the absolute path of a directory, as Unix or Windows writes it, because the server may run on another system.
+//
 // Errors quote no part of raw, because it may contain a secret.
 func Parse(raw string) (URL, error) {
 	if len(raw) > 700 { // a key has at most 1,024 bytes
 		return URL{}, errors.New("the bucket URL is longer than 700 bytes")
+	}
+	if strings.HasPrefix(raw, "/") || windowsPattern().MatchString(raw) {
+		return parseDirectory(raw)
 	}
 	if secretPattern().MatchString(raw) {
 		return URL{}, errors.New("the bucket URL seems to contain a secret: move it to the credentials file on each node")
@@ -72,6 +82,18 @@ func Parse(raw string) (URL, error) {
 		return URL{}, err
 	}
 	return u, nil
+}
+
+func parseDirectory(dir string) (URL, error) {
+	if !utf8.ValidString(dir) || strings.ContainsFunc(dir, unicode.IsControl) {
+		return URL{}, errors.New("the path of the backup directory contains a control character or invalid UTF-8")
+	}
+	if strings.HasPrefix(dir, "/") {
+		return URL{dir: path.Clean(dir)}, nil
+	}
+	// The start of the path is a drive, or the two backslashes and the first letter of a server.
+	dir = strings.ReplaceAll(dir, "/", `\`)
+	return URL{dir: dir[:3] + strings.TrimRight(dir[3:], `\`)}, nil
 }
 
 func (u *URL) parseOptions(query string) error {
@@ -110,6 +132,9 @@ func (u *URL) parseOptions(query string) error {
 
 // String returns the canonical form, which Parse accepts.
 func (u URL) String() string {
+	if u.IsDirectory() {
+		return u.dir
+	}
 	s := "s3://"
 	if u.isAzure() {
 		s = "azure://" + u.account + "/"
@@ -127,7 +152,7 @@ func (u URL) String() string {
 
 // OrEncryptionOf returns u with the options for encryption of v, unless it has its own.
 func (u URL) OrEncryptionOf(v URL) URL {
-	if !u.Encrypts() && !u.isAzure() {
+	if !u.Encrypts() && !u.isAzure() && !u.IsDirectory() {
 		u.encryption = v.encryption
 	}
 	return u
@@ -136,16 +161,26 @@ func (u URL) OrEncryptionOf(v URL) URL {
 // SamePlace reports whether both URLs name the same objects at the same endpoint.
 func (u URL) SamePlace(v URL) bool {
 	v.region, v.style, v.encryption = u.region, u.style, u.encryption
+	if windowsPattern().MatchString(u.dir) {
+		return strings.EqualFold(u.dir, v.dir)
+	}
 	return u == v
 }
 
-// SameName reports whether two URLs have the same bucket and prefix, at any endpoint.
+// SameName reports whether two URLs have the same bucket and prefix, at any endpoint. Any two directories qualify, because a
+// directory has no name apart from where it is mounted.
 func (u URL) SameName(v URL) bool {
+	if u.IsDirectory() {
+		return v.IsDirectory()
+	}
 	v.endpoint = u.endpoint
 	return u.SamePlace(v)
 }
 
 // Encrypts reports whether the URL has the option sse or kms, which older versions cannot parse.
 func (u URL) Encrypts() bool { return u.encryption != encryption{} }
+
+// IsDirectory reports whether the URL is the path of a directory.
+func (u URL) IsDirectory() bool { return u.dir != "" }
 
 func (u URL) isAzure() bool { return u.account != "" }

@@ -22,3 +22,6 @@ func Remove(path string) error { return os.Remove(path) }
 
 // IsNoSpace reports whether an error says that the disk is full.
 func IsNoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) }
+
+// IsReadOnly reports whether an error says that the file system is read-only.
+func IsReadOnly(err error) bool { return errors.Is(err, syscall.EROFS) }

@@ -6,6 +6,7 @@ package durable
 import (
 	"errors"
 	"os"
+	"syscall"
 )
 
 // Sync makes a file, or the names in a directory, survive a crash of the machine.
@@ -15,4 +16,18 @@ func Sync(path string) error {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
+}
+
+// SyncDirIn is Sync for a directory inside root. It accepts network file systems that can't sync a directory, because their servers
+// store each change before they confirm it.
+func SyncDirIn(root *os.Root, dir string) error {
+	f, err := root.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.Sync(); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return nil
 }

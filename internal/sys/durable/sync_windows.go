@@ -3,6 +3,7 @@ package durable
 import (
 	"errors"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/windows"
 )
@@ -26,3 +27,6 @@ func Sync(path string) error {
 	}
 	return retry(flush)
 }
+
+// SyncDirIn is Sync for a directory inside root.
+func SyncDirIn(root *os.Root, dir string) error { return Sync(filepath.Join(root.Name(), dir)) }

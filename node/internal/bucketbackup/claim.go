@@ -27,12 +27,17 @@ type claimKind int
 const (
 	claimSettings claimKind = iota
 	claimURL                // also tests a large upload
+	claimNew                // is claimURL for a bucket that replaces the present one, and so may be an empty directory
 	claimTakeOver           // accepts another owner, members that are down, and a bucket that is unfit for cold files
 )
 
-// claim tests a bucket from every node, records in set whether it has versioning, and makes this cluster its owner.
+// claim tests a bucket from every node, records its traits in set, and makes this cluster its owner.
 func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind claimKind) error {
-	store, err := s.Link.Open(set.URL)
+	open := s.Link.Open
+	if kind == claimNew {
+		open = s.Link.OpenNew
+	}
+	store, err := open(set.URL)
 	if err != nil {
 		return s.rejection(err)
 	}
@@ -42,23 +47,39 @@ func (s *Service) claim(ctx context.Context, set *catalog.BucketSettings, kind c
 			return s.rejection(err)
 		}
 	}
-	traits, err := s.testFromAllMembers(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL}, kind)
+	var traits bucket.Traits
+	if set.IsDirectory() {
+		traits, err = s.testDirectoryFromAllMembers(ctx, store, kind)
+	} else {
+		traits, err = s.testFromAllMembers(ctx, peerapi.BucketTest{URL: set.URL, Large: kind == claimURL || kind == claimNew}, kind)
+	}
 	if err != nil {
 		return err
 	}
-	set.Versioned = traits.Versioned
+	set.Versioned, set.SameDisk = traits.Versioned, traits.SameDisk
 	if kind != claimTakeOver && set.KeepLocalMillis > 0 {
-		if rule := expiry(ctx, store, traits); rule != "" {
-			return fmt.Errorf("%v, or use --keep-local all: %w", repo.Expiring(rule), catalog.ErrConflict)
-		}
-		if !set.Versioned && !set.AllowUnversioned {
-			return errUnversioned
+		if err := checkCold(ctx, store, *set, traits); err != nil {
+			return err
 		}
 	}
 	if err := store.Claim(ctx); err != nil {
 		return s.rejection(err)
 	}
 	s.conflict.Store(nil)
+	return nil
+}
+
+// checkCold returns an error if a bucket is unfit for cold files.
+func checkCold(ctx context.Context, store *repo.Store, set catalog.BucketSettings, traits bucket.Traits) error {
+	if set.IsDirectory() {
+		return checkColdDirectory(set)
+	}
+	if rule := expiry(ctx, store, traits); rule != "" {
+		return fmt.Errorf("%v, or use --keep-local all: %w", repo.Expiring(rule), catalog.ErrConflict)
+	}
+	if !set.Versioned && !set.AllowUnversioned {
+		return errUnversioned
+	}
 	return nil
 }
 
@@ -79,15 +100,32 @@ func (s *Service) checkUnclaimed(ctx context.Context, store *repo.Store) error {
 	case owner != "":
 		return fmt.Errorf("the bucket belongs to cluster %q: %s", owner, advice)
 	}
+	key, err := anyBackup(ctx, store)
+	if key != "" {
+		return fmt.Errorf("the bucket has no owner, but already contains the object %q: %s", key, advice)
+	}
+	return err
+}
+
+// anyBackup returns the key of an object which shows that a bucket contains a backup, or "". It ignores foreign files.
+func anyBackup(ctx context.Context, store *repo.Store) (key string, err error) {
+	errFound := errors.New("one is enough")
 	for _, prefix := range []string{catalog.CatalogPrefix, repo.HeadKey} {
 		err := store.List(ctx, prefix, func(o bucket.Object) error {
-			return fmt.Errorf("the bucket has no owner, but already contains the object %q: %s", o.Key, advice)
+			if _, isCatalog := catalog.ParseCatalogKey(o.Key); !isCatalog && o.Key != repo.HeadKey {
+				return nil
+			}
+			key = o.Key
+			return errFound
 		})
+		if key != "" {
+			return key, nil
+		}
 		if err != nil {
-			return err
+			return "", err
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // testFromMember runs the bucket test on one member, which may be this node. The error means that the member could not be asked; a
@@ -111,7 +149,7 @@ func testTimeout(t peerapi.BucketTest) time.Duration {
 	return testTime
 }
 
-// testFromAllMembers runs the bucket test on every member and returns the bucket's versioning and expiry settings. The error lists
+// testFromAllMembers runs the bucket test on every member and returns the traits that are least safe. The error lists
 // all members that failed. A take-over ignores unreachable members.
 func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, kind claimKind) (bucket.Traits, error) {
 	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
@@ -129,7 +167,9 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 		if a.Value.Error != "" {
 			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, a.Value.Error))
 		}
-		traits = bucket.Traits{Versioned: traits.Versioned && a.Value.Versioned, Expires: cmp.Or(traits.Expires, a.Value.Expires)}
+		traits.Versioned = traits.Versioned && a.Value.Versioned
+		traits.Expires = cmp.Or(traits.Expires, a.Value.Expires)
+		traits.SameDisk = traits.SameDisk || a.Value.SameDisk
 	}
 	slices.Sort(failed)
 	if len(failed) > 0 {
@@ -142,14 +182,18 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
 	traits, err := s.test(ctx, t)
 	if err != nil {
-		return peerapi.BucketTestResult{Error: catalog.Text(explainTimeout(err))}, nil
+		return peerapi.BucketTestResult{Error: catalog.Text(explainTimeout(err)), OtherDirectory: errors.Is(err, errOtherDirectory)}, nil
 	}
-	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires}, nil
+	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires, SameDisk: traits.SameDisk}, nil
 }
 
 // test writes, reads, lists and deletes a test object, and also tries a large upload if t requests it.
 func (s *Service) test(ctx context.Context, t peerapi.BucketTest) (traits bucket.Traits, err error) {
-	store, err := s.Link.Open(t.URL)
+	open := s.Link.Open
+	if t.MayBeEmpty {
+		open = s.Link.OpenNew
+	}
+	store, err := open(t.URL)
 	if err != nil {
 		return traits, err
 	}
@@ -158,6 +202,11 @@ func (s *Service) test(ctx context.Context, t peerapi.BucketTest) (traits bucket
 	defer cancel()
 	quick, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
+	if store.URL().IsDirectory() {
+		if err := s.checkSameDirectory(quick, store, t); err != nil || t.OnlyWitness {
+			return traits, err
+		}
+	}
 	traits, err = store.Check(quick)
 	if err == nil && t.Large {
 		err = store.CheckLargePut(ctx)

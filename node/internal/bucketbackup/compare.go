@@ -188,7 +188,8 @@ func (v *bucketScan) countUnusable(key string, err error) {
 	}
 }
 
-// addTraits adds to a result whether the bucket has versioning, and whether it expires objects.
+// addTraits adds to a result whether the bucket has versioning, whether it expires objects, and whether a directory has moved to a disk
+// of its own.
 func (s *Service) addTraits(ctx context.Context, store *repo.Store, result *raftfsm.RecordBucketTasks) error {
 	traits, err := store.Probe(ctx)
 	if err != nil {
@@ -196,6 +197,11 @@ func (s *Service) addTraits(ctx context.Context, store *repo.Store, result *raft
 	}
 	result.Versioned = &traits.Versioned
 	result.Expires = new(expiry(ctx, store, traits))
+	if s.Catalog.Bucket().SameDisk && !traits.SameDisk { // the directory may be on another member's disk
+		if traits, err = s.testDirectoryFromAllMembers(ctx, store, claimSettings); err == nil {
+			result.SameDisk = &traits.SameDisk
+		}
+	}
 	return nil
 }
 

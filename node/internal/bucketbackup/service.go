@@ -7,6 +7,8 @@
 // up and writes an objection, which stops the other cluster from deleting anything. An operator resolves this with a take-over.
 // The other cluster's newer backups are then kept until the operator discards them.
 //
+// The bucket may be a directory. Only a node's own settings choose its path, and the node then claims it by itself.
+//
 // internal/store/bucket/repo/FORMAT.md specifies the objects.
 package bucketbackup
 
@@ -56,6 +58,7 @@ type Service struct {
 	Logger     *slog.Logger
 	SetAlarm   func(code catalog.AlarmCode, text string) // an empty text ends the alarm
 	HandOver   func(ctx context.Context, to catalog.NodeID) error
+	AskLeader  func(ctx context.Context, limit time.Duration, local func() error, remote func(ctx context.Context, addr string) error) error
 	PeerAddr   func() string    // of this node
 	Now        func() time.Time // the wall clock
 
@@ -65,6 +68,7 @@ type Service struct {
 	reachableSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
 
 	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
+	unclaimed           atomic.Pointer[string]           // see watchDirectory
 	objectionUnreadable atomic.Bool                      // at the last check of the bucket
 	failedCheck         atomic.Pointer[error]            // see checkedSnapshot
 	purgeListChecks     atomic.Int64                     // counts the comparisons that have read the list of purges
@@ -78,7 +82,7 @@ type Service struct {
 func (s *Service) Status() api.BucketStatus {
 	b := s.Catalog.Bucket()
 	if b.URL == "" {
-		return api.BucketStatus{}
+		return api.BucketStatus{Directory: s.ownDirectory(), Problems: s.withNodeProblems(nil, nil)}
 	}
 	age := s.Now().Sub(b.Since)
 	if !b.Backup.At.IsZero() {
@@ -87,17 +91,24 @@ func (s *Service) Status() api.BucketStatus {
 	st := api.BucketStatus{
 		Bucket: b, BackupAgeSeconds: int64(max(age, 0) / time.Second), BackupOld: age > oldAfter*b.BackupEvery(),
 		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), NotBackingUp: s.notBackingUp(b), Problems: s.clusterProblems(b), Unchecked: !s.chainChecked.Load(),
+		Directory: s.ownDirectory(),
 	}
 	if st.Waiting > 0 {
 		st.WaitingSeconds = int64(s.Catalog.ClusterTime()-s.Replicator.OldestWaiting()) / 1000
 	}
+	st.Problems = s.withNodeProblems(st.Problems, st.NotBackingUp)
+	return st
+}
+
+// withNodeProblems adds the bucket alarms of all nodes, except those that repeat a problem or the state of the cluster.
+func (s *Service) withNodeProblems(problems []string, stopped *api.NotBackingUp) []string {
 	for _, a := range s.Catalog.Alarms() {
-		repeatsState := st.NotBackingUp != nil && strings.HasPrefix(a.Text, api.NotBackingUpPrefix)
-		if a.Code == catalog.AlarmBucket && !repeatsState && !slices.Contains(st.Problems, a.Text) {
-			st.Problems = append(st.Problems, fmt.Sprintf("node %s: %s", s.Members.NameOf(a.Node), a.Text))
+		repeatsState := stopped != nil && strings.HasPrefix(a.Text, api.NotBackingUpPrefix)
+		if a.Code == catalog.AlarmBucket && !repeatsState && !slices.Contains(problems, a.Text) {
+			problems = append(problems, fmt.Sprintf("node %s: %s", s.Members.NameOf(a.Node), a.Text))
 		}
 	}
-	return st
+	return problems
 }
 
 func (s *Service) hasAlarm(code catalog.AlarmCode) bool {

@@ -82,7 +82,10 @@ func (s *Service) testedCommandFor(ctx context.Context, r api.SetBucketRequest) 
 	// Files may be brought back to the nodes also if this cluster cannot write to the bucket.
 	if c.Replace || !old.ReadOnly && (r.URL != "" || set.KeepLocalMillis > 0) {
 		kind := claimSettings
-		if r.URL != "" {
+		switch {
+		case c.Replace:
+			kind = claimNew
+		case r.URL != "":
 			kind = claimURL
 		}
 		if err := s.claim(ctx, set, kind); err != nil {
@@ -129,6 +132,11 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	if err != nil {
 		return c, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
 	}
+	if r.URL != "" && u.IsDirectory() {
+		if u, err = s.acceptDirectory(u); err != nil {
+			return c, err
+		}
+	}
 	former, err := bucket.Parse(old.URL)
 	c.Replace = err != nil || !u.SamePlace(former)
 	if c.Replace && s.isCopy(ctx, u, former, old) {
@@ -145,8 +153,21 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 		return c, fmt.Errorf("--allow-unversioned has no effect without cold files: add --keep-local: %w", catalog.ErrInvalid)
 	}
 	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
+	c.Settings.RemovedDirectory = ""
 	c.Settings.AllowUnversioned = keep > 0 && (r.AllowUnversioned || old.AllowUnversioned && !c.Replace)
 	return c, nil
+}
+
+// acceptDirectory returns this node's own directory if a request names it. It doesn't look at any other path, so that the API reveals
+// nothing about the node's files.
+func (s *Service) acceptDirectory(requested bucket.URL) (bucket.URL, error) {
+	if err := s.Link.Access.CheckWritable(requested); err != nil {
+		return requested, s.rejection(err)
+	}
+	if err := cluster.RequireRaised(s.Catalog); err != nil {
+		return requested, fmt.Errorf("a backup directory %w", err)
+	}
+	return s.Link.Access.Directory, nil
 }
 
 // onlyInBucket reports whether a blob is in use and in the bucket, but has no replica on a running node.
@@ -162,7 +183,11 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 		if err == nil && !r.LoseFiles {
 			err = s.checkUnneeded(ctx, b)
 		}
-		return raftfsm.SetBucket{Number: b.Number, Replace: true, LoseFiles: r.LoseFiles}, err
+		c := raftfsm.SetBucket{Number: b.Number, Replace: true, LoseFiles: r.LoseFiles}
+		if b.IsDirectory() && s.Catalog.Raised() {
+			c.Settings.RemovedDirectory = b.URL
+		}
+		return c, err
 	})
 	if err != nil {
 		return st, err
@@ -175,6 +200,11 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 
 // StartBucketBackup asks the leader for a backup.
 func (s *Service) StartBucketBackup(ctx context.Context) (st api.BucketStatus, err error) {
+	if s.wantsDirectory(s.Catalog.Bucket()) { // the node has just started, or the caller should learn why it can't claim its directory
+		if err := s.claimDirectory(ctx); err != nil {
+			return st, err
+		}
+	}
 	b, err := s.current(ctx)
 	if err != nil {
 		return st, err

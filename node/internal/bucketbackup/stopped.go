@@ -77,6 +77,9 @@ func (s *Service) adviseOnCorruption() *api.NotBackingUp {
 
 // restoreCommand returns the command line that restores from the bucket with this node's credential flags.
 func (s *Service) restoreCommand(b catalog.Bucket) string {
+	if b.IsDirectory() {
+		return "symkeep backup restore " + datadir.Quote(b.URL) + " --data-dir NEW-DIR"
+	}
 	access := "--bucket-role"
 	if file := s.Link.Access.CredentialsFile; file != "" {
 		access = `--bucket-credentials-file "` + file + `"`

@@ -27,6 +27,9 @@ func (s *Service) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { s.watchOtherBackups(ctx) })
+	if s.ownDirectory() != "" {
+		tasks.Go(func() { s.watchDirectory(ctx) })
+	}
 	var reached time.Time
 	var failed error
 	for sleep.For(ctx, poll) {
@@ -70,6 +73,11 @@ func (s *Service) checkAccess(ctx context.Context, limit time.Duration) error {
 		}
 		return explainTimeout(err)
 	}
+	if store.URL().IsDirectory() {
+		if err := s.checkDirectory(ctx, store); err != nil {
+			return explainTimeout(err)
+		}
+	}
 	err = s.reconcileChain(ctx, store)
 	s.noteConflict(err)
 	if errors.Is(err, repo.ErrNotBackingUp) {
@@ -94,7 +102,7 @@ func (s *Service) recordAccess(err error) {
 // explainTimeout replaces a deadline error with a message for operators, and returns other errors unchanged.
 func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return errors.New("the bucket is not responding: check the storage server, the endpoint and the firewall")
+		return errors.New("the bucket is not responding: check the storage server, and the endpoint and firewall or the mount")
 	}
 	return err
 }
@@ -102,6 +110,9 @@ func explainTimeout(err error) error {
 // alarmText returns the worst problem of this node. The leader also reports the problems of the cluster.
 func (s *Service) alarmText() string {
 	b := s.Catalog.Bucket()
+	if unclaimed := s.unclaimed.Load(); unclaimed != nil && s.wantsDirectory(b) {
+		return *unclaimed
+	}
 	text, _ := s.Link.Problem()
 	shared := s.clusterProblems(b)
 	hasSecondCluster := b.Chain.DisplacedBy != "" || b.Chain.Objector != ""
@@ -141,6 +152,9 @@ func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
 	needsVersioning := b.KeepLocalMillis > 0 && !b.AllowUnversioned
 	if b.Writable() && needsVersioning && !b.Versioned {
 		problems = append(problems, "versioning is no longer enabled on the bucket, so old files now stay on the nodes: enable it, then run `symkeep bucket compare`")
+	}
+	if b.Writable() && b.KeepLocalMillis > 0 && b.SameDisk {
+		problems = append(problems, b.URL+" is on the same disk as a node's data, so old files stay on the nodes: mount another disk there, or run `symkeep bucket set --keep-local all`")
 	}
 	return problems
 }

@@ -3,7 +3,8 @@
 //
 // A process runs one job. Runner.Validate checks the files of a package, a KeyReader reads the keys or stacks of an uploaded file,
 // Runner.PackAndRate verifies a file from an upstream, Runner.BuildIndex builds an index for symbolication, and Runner.EmbedsSource
-// searches a file for source code. The callers decide what happens with the results.
+// searches a file for source code. The callers decide what happens with the results. Runner.DirectoryCommand is the exception: that process
+// accesses the backup directory for as long as the node runs.
 //
 // To add a job, write both sides in one file, as in keys.go. Add a field for its request to requestLine, a field for its result
 // to lastAnswer, and a case to runJob. Unlike keys.go, also set End in the request. An older program then answers without the

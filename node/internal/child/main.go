@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
+
+	"symkeep/internal/store/bucket/directory"
 )
 
 // Main is the main function of the child process. It reads a request from in, runs the job, and writes the answer to out. If
@@ -20,6 +22,9 @@ func Main(ctx context.Context, in io.Reader, out io.Writer) error {
 		debug.SetMemoryLimit(limit * 3 / 4) // the node kills the child at the limit
 	}
 	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0) // otherwise top shows "exe", because the child is started from runningProgram
+	if os.Getenv(directoryEnv) != "" {
+		return directory.Serve(in, out)
+	}
 	a := newAnswer(out)
 	last, err := runJob(ctx, request{in, json.NewDecoder(bufio.NewReader(in))}, a)
 	if err != nil {

@@ -69,11 +69,7 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, r.Command[0], r.Command[1:]...)
-	if cmd.Path == startedFrom && runtime.GOOS == "linux" {
-		cmd.Path = runningProgram // an upgrade may have moved or replaced the file
-	}
-	cmd.Env = r.environment()
+	cmd := r.prepare(exec.CommandContext(ctx, r.Command[0], r.Command[1:]...))
 	cmd.WaitDelay = 5 * time.Second
 	var stderr tailBuffer
 	cmd.Stderr = &stderr
@@ -131,6 +127,15 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 		return nil, signalError{err}
 	}
 	return nil, err
+}
+
+// prepare sets the program and the environment of a child.
+func (r Runner) prepare(cmd *exec.Cmd) *exec.Cmd {
+	if cmd.Path == startedFrom && runtime.GOOS == "linux" {
+		cmd.Path = runningProgram // an upgrade may have moved or replaced the file
+	}
+	cmd.Env = r.environment()
+	return cmd
 }
 
 // forUploads returns a runner for the dumps and logs of readers. No setting raises its limit above keysMemory.

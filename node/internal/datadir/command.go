@@ -20,7 +20,7 @@ func Command(dataDir, subcommand string) string {
 	if absolute, err := filepath.Abs(dataDir); err == nil {
 		dataDir = absolute
 	}
-	return switchUser(dataDir) + "symkeep " + subcommand + " --data-dir " + quote(dataDir)
+	return switchUser(dataDir) + "symkeep " + subcommand + " --data-dir " + Quote(dataDir)
 }
 
 // switchUser returns the prefix that runs a command as the owner. Containers have no sudo, but their commands already run as the owner.
@@ -36,9 +36,9 @@ func switchUser(dataDir string) string {
 	}
 	switch {
 	case isInstalled("sudo"):
-		return "sudo -u " + quote(name) + " "
+		return "sudo -u " + Quote(name) + " "
 	case os.Geteuid() == 0 && lookupErr == nil && isInstalled("runuser"):
-		return "runuser -u " + quote(name) + " -- "
+		return "runuser -u " + Quote(name) + " -- "
 	}
 	return ""
 }
@@ -50,8 +50,8 @@ func isInstalled(program string) bool {
 
 var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
 
-// quote makes text one word for the shell.
-func quote(text string) string {
+// Quote makes text one word for the shell.
+func Quote(text string) string {
 	switch {
 	case runtime.GOOS == "windows": // a path cannot contain a quotation mark
 		return `"` + text + `"`

@@ -28,6 +28,7 @@ new-cluster: true
 secure: true
 http-addr: ":8480"
 advertise: %q
+# backup-dir: D:\symkeep-backup
 # share-dir: share
 # tls-cert: cert.pfx
 # tls-password-file: cert.password

@@ -1,4 +1,4 @@
-// Package faultybucket is an S3 server that loses and damages objects at random.
+// Package faultybucket has an S3 server that loses and damages objects at random, and a backup directory on a faulty mount.
 package faultybucket
 
 import (
@@ -56,8 +56,29 @@ func Start(ctx context.Context, host, credentialsFile string, seed uint64, repor
 // URL returns the argument of `symkeep bucket set`.
 func (b *Bucket) URL() string { return buckettest.S3URL(b.server.URL) }
 
-// SetFaults replaces the faults that requests suffer.
-func (b *Bucket) SetFaults(f buckettest.Faults) { b.proxy.Set(f) }
+// A Fault affects all requests from its beginning to its end.
+type Fault struct {
+	Name       string
+	Begin, End func() error
+}
+
+// Faults returns the ways in which the server can fail.
+func (b *Bucket) Faults() []Fault {
+	set := func(f buckettest.Faults) func() error {
+		return func() error {
+			b.proxy.Set(f)
+			return nil
+		}
+	}
+	heal := set(buckettest.Faults{})
+	return []Fault{
+		{"slow", set(buckettest.Faults{Latency: 700 * time.Millisecond, Rate: 200_000}), heal},
+		{"down", set(buckettest.Faults{Down: true}), heal},
+		{"hanging", set(buckettest.Faults{Hang: true}), heal},
+		{"503", set(buckettest.Faults{Busy: 0.6}), heal},
+		{"cut bodies", set(buckettest.Faults{Cut: 0.6}), heal},
+	}
+}
 
 // Close stops the server.
 func (b *Bucket) Close() { b.server.Close() }
@@ -88,15 +109,20 @@ func (b *Bucket) damage(key string, data []byte) []byte {
 // Contents returns the blobs that have an object, and whether one of their objects is whole. A flipped bit is excused, because the
 // cluster reads only a sample of the objects whose blobs it still has.
 func (b *Bucket) Contents(ctx context.Context) (map[catalog.Digest]bool, error) {
+	return contents(ctx, b.direct, func(key string) bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return b.flipped[key]
+	})
+}
+
+func contents(ctx context.Context, b *bucket.Bucket, isExcused func(key string) bool) (map[catalog.Digest]bool, error) {
 	whole := map[catalog.Digest]bool{}
-	return whole, b.direct.List(ctx, catalog.BlobPrefix, func(o bucket.Object) error {
+	return whole, b.List(ctx, catalog.BlobPrefix, func(o bucket.Object) error {
 		blob, _ := catalog.ParseObjectKey(o.Key)
 		blob.Packed.Size = o.Size
-		b.mu.Lock()
-		excused := b.flipped[o.Key]
-		b.mu.Unlock()
-		r := b.direct.Reader(ctx, o.Key, o.Size)
-		whole[blob.Digest] = whole[blob.Digest] || excused || repo.VerifyForm(ctx, r, blob) == nil
+		r := b.Reader(ctx, o.Key, o.Size)
+		whole[blob.Digest] = whole[blob.Digest] || isExcused(o.Key) || repo.VerifyForm(ctx, r, blob) == nil
 		return r.Close()
 	})
 }

@@ -74,12 +74,21 @@ func (l *Link) Current() (*Store, error) {
 }
 
 // Open opens any bucket with the credentials of this node. The caller closes it.
-func (l *Link) Open(url string) (*Store, error) {
+func (l *Link) Open(url string) (*Store, error) { return l.open(url, l.Access) }
+
+// OpenNew is Open for a bucket that the cluster is about to claim. Unlike Open, it can use an empty directory.
+func (l *Link) OpenNew(url string) (*Store, error) {
+	access := l.Access
+	access.MayBeEmpty = true
+	return l.open(url, access)
+}
+
+func (l *Link) open(url string, access bucket.Access) (*Store, error) {
 	u, err := bucket.Parse(url)
 	if err != nil {
 		return nil, err
 	}
-	b, err := bucket.Open(u, l.Access)
+	b, err := bucket.Open(u, access)
 	if err != nil {
 		return nil, err
 	}
@@ -111,6 +120,7 @@ const (
 	Backup  Work = "backup"
 	Compare Work = "comparison"
 	Purges  Work = "upload of the purge list"
+	Probe   Work = "write test"
 )
 
 const (

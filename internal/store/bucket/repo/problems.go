@@ -39,3 +39,8 @@ func Expiring(rule string) error {
 	return problem{bucket.ErrRefused, fmt.Sprintf("the bucket is set to delete objects that backups and cold files need (%s), so old files stay on "+
 		"the nodes: change the lifecycle rules to expire only old object versions", rule)}
 }
+
+// OtherDirectory returns the error for a node that sees other files in a directory than a peer does. It wraps bucket.ErrRefused.
+func OtherDirectory(dir, peer string) error {
+	return problem{bucket.ErrRefused, fmt.Sprintf("this node and %s see different directories at %s: mount the same storage there on every node", peer, dir)}
+}

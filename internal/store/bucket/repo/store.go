@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -36,6 +37,9 @@ type Store struct {
 
 	url     string
 	catalog Catalog
+
+	// Astray is set while this node's directory is not the one that the leader sees. CheckOwner then fails.
+	Astray atomic.Bool
 
 	ownerCheck, deleteCheck *cachedCheck
 }
@@ -134,6 +138,8 @@ func (s *Store) CheckOwner(ctx context.Context) error {
 		return ErrNoBucket
 	case !state.Writable():
 		return ErrNotBackingUp
+	case s.Astray.Load():
+		return OtherDirectory(s.url, "the leader")
 	}
 	return s.ownerCheck.run(ctx, s.checkOwnerAndHead)
 }

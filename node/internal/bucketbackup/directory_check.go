@@ -1,0 +1,122 @@
+package bucketbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
+	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
+	"symkeep/node/internal/datadir"
+	"symkeep/raftfsm"
+)
+
+// A URL leads every node to the same bucket, but a path may not. This file has the additional checks that a directory needs.
+
+// checkDirectory checks that this node may and can write to the cluster's directory, and that the leader sees the same one. It precedes
+// reconcileChain, because the chain in a wrong directory says nothing about this cluster.
+func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
+	if err := s.Link.Access.CheckWritable(store.URL()); err != nil {
+		return s.adviseOnSetting(err)
+	}
+	b := s.Catalog.Bucket()
+	if !b.Writable() {
+		return nil
+	}
+	switch err := store.CheckID(ctx); {
+	case errors.Is(err, repo.ErrOtherOwner): // the leader decides whether this is a take-over
+		return s.AskLeader(ctx, testTime, func() error { return nil }, func(context.Context, string) error { return astray(store) })
+	case errors.Is(err, bucket.ErrNoBackup):
+		return fmt.Errorf("%w; if its disk is gone for good, run `symkeep bucket remove`, and then `symkeep bucket set %s`", err, datadir.Quote(b.URL))
+	case err != nil && !errors.Is(err, repo.ErrNoOwner):
+		return err
+	}
+	traits, err := store.ProbeWith(ctx, func(key string) { s.compareWithLeader(ctx, store, key) })
+	s.Link.Note(repo.Probe, explainTimeout(err)) // a full or read-only directory still serves cold files
+	if store.Astray.Load() {
+		return astray(store)
+	}
+	if traits.SameDisk && !b.SameDisk {
+		_, err := s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, SameDisk: new(true)})
+		return err
+	}
+	return nil
+}
+
+// astray stops this node from writing to its directory, and returns the reason.
+func astray(store *repo.Store) error {
+	store.Astray.Store(true)
+	return repo.OtherDirectory(store.URL().String(), "the leader")
+}
+
+// adviseOnSetting adds the other way to resolve a difference between this node's directory and the cluster's.
+func (s *Service) adviseOnSetting(err error) error {
+	if dir := s.ownDirectory(); dir != "" {
+		return fmt.Errorf("%w; to move the backups instead, run `symkeep bucket set %s`", err, datadir.Quote(dir))
+	}
+	return fmt.Errorf("%w; to stop the backups instead, run `symkeep bucket remove`", err)
+}
+
+// compareWithLeader asks the leader for an object that this node has just written, and records the answer in store.Astray. If the leader
+// can't tell, the previous answer stands.
+func (s *Service) compareWithLeader(ctx context.Context, store *repo.Store, key string) {
+	ctx, cancel := context.WithTimeout(ctx, testTime/3) // leaves time for the rest of the check if the leader's mount hangs
+	defer cancel()
+	var result peerapi.BucketTestResult
+	err := s.AskLeader(ctx, testTime, func() error { return nil }, func(ctx context.Context, addr string) (err error) {
+		result, err = s.Peers.TestBucket(ctx, addr, peerapi.BucketTest{URL: store.URL().String(), Witness: key, OnlyWitness: true})
+		return err
+	})
+	if err == nil && (result.Error == "" || result.OtherDirectory) {
+		store.Astray.Store(result.OtherDirectory)
+	}
+}
+
+// errOtherDirectory is the result of a test whose witness this node doesn't see.
+var errOtherDirectory = errors.New("mount the same storage there on every node")
+
+// checkSameDirectory returns an error unless this node may write to the directory of a test, and sees the same files there as the sender.
+func (s *Service) checkSameDirectory(ctx context.Context, store *repo.Store, t peerapi.BucketTest) error {
+	if err := s.Link.Access.CheckWritable(store.URL()); err != nil {
+		return err
+	}
+	if t.Witness == "" {
+		if current, err := s.Link.Current(); err == nil && current.Astray.Load() {
+			return astray(current)
+		}
+		return nil
+	}
+	_, err := store.Stat(ctx, t.Witness)
+	if errors.Is(err, bucket.ErrMissing) {
+		return fmt.Errorf("%s is not the directory that the other node sees: %w", store.URL(), errOtherDirectory)
+	}
+	return err
+}
+
+// testDirectoryFromAllMembers is testFromAllMembers with an object that each member must see before it writes anything.
+func (s *Service) testDirectoryFromAllMembers(ctx context.Context, store *repo.Store, kind claimKind) (traits bucket.Traits, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*testTime)
+	defer cancel()
+	_, ownErr := store.ProbeWith(ctx, func(key string) {
+		t := peerapi.BucketTest{URL: store.URL().String(), Witness: key, MayBeEmpty: kind == claimNew}
+		traits, err = s.testFromAllMembers(ctx, t, kind)
+	})
+	if err == nil && ownErr != nil {
+		err = s.rejection(ownErr)
+	}
+	return traits, err
+}
+
+// checkColdDirectory returns an error if the settings would make a directory the only place of old files without protection or consent.
+func checkColdDirectory(set catalog.BucketSettings) error {
+	switch {
+	case set.SameDisk:
+		return fmt.Errorf("%s is on the same disk as a node's data, so it cannot take cold files: use another disk, or --keep-local all: %w", set.URL, catalog.ErrConflict)
+	case !set.AllowUnversioned:
+		return fmt.Errorf("a directory keeps no deleted files, so an accidental deletion would destroy the only copy of a cold "+
+			"file: take snapshots of it, and add --allow-unversioned: %w", catalog.ErrConflict)
+	}
+	return nil
+}

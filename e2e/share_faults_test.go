@@ -150,7 +150,7 @@ func wantTransactions(t *testing.T, keepers []*sharing, products ...string) {
 }
 
 func (s *sharing) checkTransactions(products []string) error {
-	store, err := symstore.Open(s.share)
+	store, err := symstore.Open(s.share, symstore.CodePage{})
 	if err != nil {
 		return err
 	}

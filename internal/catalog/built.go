@@ -2,8 +2,8 @@ package catalog
 
 import "time"
 
-// LabelTransactionDate has the date and time of the SymStore transaction that a package was imported from, in the layout
-// time.DateTime. A store does not record its time zone.
+// LabelTransactionDate has the date and time of the SymStore transaction, deb or rpm that a package was imported from, in the
+// layout time.DateTime. A store does not record its time zone.
 const LabelTransactionDate = "symstore-date"
 
 // TransactionTime returns the time of the transaction that the package was imported from, read as UTC. It is zero for other

@@ -35,6 +35,13 @@ const (
 	LabelFolder          = "imported-from" // the store, if the files belong to no transaction
 )
 
+// Further labels that import sets.
+const (
+	LabelStore         = "imported-store" // the path of the store in the imported directory, or "."
+	LabelSourcePackage = "source-package" // the name and version of the source package of some debs or rpms
+	LabelFileCount     = "imported-files" // how many files these debs or rpms have; the package has fewer if some were corrupt
+)
+
 // Imported reports whether import pushed the package.
 func (p Package) Imported() bool {
 	return p.Labels[LabelTransactionHash] != "" || p.Labels[LabelFolder] != ""

@@ -1,8 +1,8 @@
 // Package importer holds the command `symkeep import`: it brings the files of an old symbol store into a cluster.
 //
-// Package internal/files/symstore finds the files, and package agent sends them. This package decides which files form a package,
-// and what was imported before. It stores nothing itself: each run compares the files of the store with the lists of files
-// of the packages that earlier runs pushed.
+// Package internal/files/symstore finds the files, internal/files/pool describes debs and rpms, and package agent sends them. This
+// package decides which files form a package, and what was imported before. It stores nothing itself: each run compares the files of
+// the store with the lists of files of the packages that earlier runs pushed.
 package importer
 
 import (
@@ -26,23 +26,27 @@ func Command(env ops.Env) *cobra.Command {
 func command(env ops.Env, t timing) *cobra.Command {
 	im := importer{env: env, timing: t, out: newOutput(env.Stdout)}
 	var mounts []string
+	var codePage string
 	var follow bool
 	c := &cobra.Command{
 		Use:   "import DIR",
-		Short: "import a SymStore, .build-id or Breakpad store, or an exported release",
+		Short: "import a symbol store, a pool of debs or rpms, or an exported release",
 		Long: "Migrate an existing symbol store into the cluster. Debuggers can request the imported files by\n" +
 			"the same paths as before, and DIR is not modified.\n\n" +
-			"Each SymStore transaction becomes a package with the original product, version and comment, plus\n" +
-			"symstore-id and symstore-date labels. All other files are grouped into packages of up to 2,000\n" +
-			"files. Packages exported with `symkeep fetch` keep their product, version, labels, sources, pin\n" +
-			"and CI job.\n\n" +
+			"Each transaction of each SymStore in DIR becomes a package with the original product, version and\n" +
+			"comment, plus symstore-id and symstore-date labels. Debs and rpms get the name and version of\n" +
+			"their source package. All other files, such as .build-id or Breakpad directories, are grouped into\n" +
+			"packages of up to 2,000 files. Packages exported with `symkeep fetch` keep their product, version,\n" +
+			"labels, sources, pin and CI job.\n\n" +
 			"It is safe to interrupt the import and run it again. Files that were already imported are\n" +
 			"skipped, even if you have since deleted them from the cluster. Importing an export again restores\n" +
 			"files that the cluster has lost, for example to a disk failure.\n\n" +
-			"Corrupt files are reported and skipped, and the exit status is then 3.",
+			"Corrupt files are reported and skipped, and the exit status is then 3. Files that were removed\n" +
+			"from the store are only counted.",
 		Example: "  symkeep import /mnt/symbols\n" +
 			"  symkeep import /mnt/symbols --follow\n" +
 			"  symkeep import /mnt/symbols --mount '\\\\builds\\drop=/mnt/drop'\n" +
+			"  symkeep import /srv/apt/pool --follow\n" +
 			"  symkeep import /usr/lib/debug/.build-id --product debian --version 12",
 		Args: ops.Args(1, 1, "one directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,7 +60,12 @@ func command(env ops.Env, t timing) *cobra.Command {
 			if im.root, err = filepath.Abs(args[0]); err != nil {
 				return err
 			}
-			im.product, im.version = line(cmp.Or(im.product, filepath.Base(im.root))), line(im.version)
+			if codePage != "" {
+				if im.codePage, err = symstore.ParseCodePage(codePage); err != nil {
+					return ops.Usage("invalid --code-page: %w", err)
+				}
+			}
+			im.setNames()
 			im.loose = newLedger(&im.servers)
 			if follow {
 				return im.follow(cmd.Context())
@@ -67,10 +76,12 @@ func command(env ops.Env, t timing) *cobra.Command {
 	f := c.Flags()
 	im.servers.Add(f)
 	f.BoolVar(&follow, "follow", false, "keep importing new files from DIR until interrupted")
-	f.StringVar(&im.product, "product", "", "assign files without a transaction to `PRODUCT` (default: the name of DIR)")
-	f.StringVar(&im.version, "version", "import", "assign files without a transaction to `VERSION`")
+	f.StringVar(&im.givenProduct, "product", "", "assign files without a transaction to `PRODUCT` (default: the source package, or the name of DIR)")
+	f.StringVar(&im.givenVersion, "version", "", "assign files without a transaction to `VERSION` (default: that of the source package, or \"import\")")
+	f.StringVar(&codePage, "code-page", "", "read 000Admin in the Windows code page `NUMBER`, such as 1251 or 932 (default: 1252, if the text is plausible in it)")
+	f.BoolVar(&im.regroup, "regroup", false, "import files again if an earlier import stored them without the right product and version")
 	f.StringArrayVar(&mounts, "mount", nil, "map a path in file.ptr entries, such as \\\\server\\share, to a local directory, as `FROM=TO`; may be repeated")
-	f.IntVar(&im.parallel, "parallel", 4, "number of transactions to push in parallel")
+	f.IntVar(&im.parallel, "parallel", 4, "number of packages to push in parallel")
 	ops.JSONFlag(f, &im.out.json)
 	return c
 }
@@ -92,13 +103,27 @@ type importer struct {
 	servers  ops.Servers
 	root     string
 	mounts   []symstore.Mount
-	product  string
-	version  string
+	codePage symstore.CodePage
+	regroup  bool
 	parallel int
 	timing   timing
 
-	out   *output
-	loose *ledger // of files that belong to no transaction
+	givenProduct, givenVersion string // by the flags; they also replace those of debs and rpms
+	product, version           string // of loose files
+
+	out       *output
+	loose     *ledger         // of files that belong to no transaction
+	published map[string]bool // as in the share of the last full scan
+}
+
+// setNames cleans the given product and version, and derives those of loose files.
+func (im *importer) setNames() {
+	for _, given := range []*string{&im.givenProduct, &im.givenVersion} {
+		if *given != "" {
+			*given = line(*given)
+		}
+	}
+	im.product, im.version = cmp.Or(im.givenProduct, line(filepath.Base(im.root))), cmp.Or(im.givenVersion, "import")
 }
 
 // timing has the periods of an importer. Tests shorten them.
@@ -110,6 +135,15 @@ type timing struct {
 
 // once imports what is in the store now, and prints the totals.
 func (im *importer) once(ctx context.Context) error {
-	err := im.pass(ctx, nil)
-	return cmp.Or(err, im.out.summary(), im.out.outcome())
+	return cmp.Or(im.scanAndReport(ctx, nil), im.out.outcome())
+}
+
+// scanAndReport is scan with a summary, which is also printed after an error.
+func (im *importer) scanAndReport(ctx context.Context, m *memory) error {
+	var private cachedNames
+	err := im.scan(ctx, m)
+	if err == nil {
+		private, err = im.findCachedNames(ctx)
+	}
+	return cmp.Or(err, im.out.summary(private))
 }

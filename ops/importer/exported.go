@@ -44,7 +44,7 @@ func (p *pass) importExportedPackage(ctx context.Context, manifest string) error
 		digests = append(digests, from.SHA256)
 	}
 	p.read[b.series()] = b.labels[catalog.LabelTransactionHash]
-	changed, stable := p.memory.changed(b.series(), slices.Clone(b.files))
+	changed, stable := p.memory.changed(b.seriesInStore(), slices.Clone(b.files))
 	if !stable || len(changed) == 0 {
 		return nil
 	}

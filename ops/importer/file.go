@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
 	"symkeep/internal/files/symstore"
 	"symkeep/internal/sys/localpath"
 )
@@ -22,6 +23,9 @@ type file struct {
 	keyed bool   // path is name/id/name
 	local string // on this machine
 	err   error  // why the store has no bytes for it
+
+	fromRoot string // the slash-separated path of the file in the imported directory, as a flat package has it
+	spare    string // see symstore.Place
 
 	source string // as in catalog.File; only exported packages have source files
 
@@ -45,7 +49,10 @@ func (im *importer) inspect(item symstore.Item, err error) *file {
 	if err == nil {
 		fi, err = os.Stat(place.Path)
 	}
-	f := &file{path: item.Path, keyed: item.Keyed, local: place.Path, packed: place.Packed, err: err}
+	f := &file{path: item.Path, keyed: item.Keyed, local: place.Path, packed: place.Packed, spare: place.Spare, err: err}
+	if fromRoot, err := filepath.Rel(im.root, place.Path); err == nil {
+		f.fromRoot = container.UTF8Name(filepath.ToSlash(fromRoot))
+	}
 	switch {
 	case errors.Is(err, symstore.ErrElsewhere):
 		f.err = fmt.Errorf("%w: mount that directory and pass --mount FROM=TO", err)
@@ -62,7 +69,7 @@ func (im *importer) inspect(item symstore.Item, err error) *file {
 
 // stamp returns a hash that changes if somebody changes, moves or repairs the file.
 func (f *file) stamp(series string) uint64 {
-	return hash(fmt.Sprintln(series, f.path, f.local, f.size, f.changed.UnixNano(), f.err))
+	return hash(fmt.Sprintln(series, f.path, f.local, f.spare, f.size, f.changed.UnixNano(), f.err))
 }
 
 // hasID matches paths that have the id of a build in them.

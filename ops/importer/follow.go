@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,25 +20,25 @@ const restFactor = 20
 // restarts, the next pass retries.
 func (im *importer) follow(ctx context.Context) error {
 	m := &memory{first: true, files: map[uint64]bool{}, finished: map[string]bool{}}
-	if err := cmp.Or(im.pass(ctx, m), im.out.summary()); err != nil {
+	if err := im.scanAndReport(ctx, m); err != nil {
 		return err
 	}
 	m.first = false
 	im.out.endFirstPass()
-	var scan time.Duration
+	var scanTime time.Duration
 	var nextScan time.Time
 	for sleep.For(ctx, im.timing.poll) {
 		began, before := time.Now(), im.out.packages()
 		m.quick = began.Before(nextScan)
-		err := im.pass(ctx, m)
+		err := im.scan(ctx, m)
 		if err != nil && ctx.Err() == nil {
 			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; retrying in %s\n", render.ErrorText(catalog.Text(err)), im.timing.poll)
 		}
 		if err == nil && !m.quick {
 			if im.out.packages() == before { // otherwise the time includes pushes
-				scan = time.Since(began)
+				scanTime = time.Since(began)
 			}
-			nextScan = time.Now().Add(restFactor * scan)
+			nextScan = time.Now().Add(restFactor * scanTime)
 		}
 	}
 	fmt.Fprintln(im.env.Stderr, "symkeep import: checking the store one last time; interrupt again to skip this")
@@ -54,6 +53,8 @@ type memory struct {
 	first bool // the first pass runs
 	quick bool // the pass only imports new transactions
 
+	stores []string // below the root; a quick pass doesn't search for them
+
 	mu       sync.Mutex
 	files    map[uint64]bool // stamps of files; true if the file needs no more work while it has this stamp
 	finished map[string]bool // series of transactions that a pass has imported
@@ -62,6 +63,12 @@ type memory struct {
 func (m *memory) isFirst() bool { return m == nil || m.first }
 
 func (m *memory) onlyNewTransactions() bool { return m != nil && m.quick }
+
+func (m *memory) addStore(folder string) {
+	if m != nil && !slices.Contains(m.stores, folder) {
+		m.stores = append(m.stores, folder)
+	}
+}
 
 // skips reports whether the pass ignores a transaction.
 func (m *memory) skips(series string) bool {

@@ -113,8 +113,16 @@ func packed(t testing.TB, name string, content []byte) []byte {
 type outcome struct {
 	code                                                 int
 	Packages, Files, Present, Deleted, LeftOut, Problems int
+	Absent, Ungrouped                                    int
+	Private                                              privateNames
 	why                                                  map[string]string // of the files that were left out
 	text                                                 string
+}
+
+type privateNames struct {
+	Names     []string
+	WithLines []string `json:"with_lines"`
+	Command   string
 }
 
 // run imports while no other importer runs, so it does not wait for open packages.
@@ -136,6 +144,8 @@ func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duratio
 			Event, Path, Message                        string
 			Packages, Files, Present, Deleted, Problems int
 			LeftOut                                     int `json:"left_out"`
+			Absent, Ungrouped                           int
+			Private                                     privateNames
 		}
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Errorf("%s: %v", line, err)
@@ -145,7 +155,7 @@ func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duratio
 			o.why[e.Path] = e.Message
 		case "done":
 			o.Packages, o.Files, o.Present, o.LeftOut, o.Problems = e.Packages, e.Files, e.Present, e.LeftOut, e.Problems
-			o.Deleted = e.Deleted
+			o.Deleted, o.Absent, o.Ungrouped, o.Private = e.Deleted, e.Absent, e.Ungrouped, e.Private
 		}
 	}
 	return o
@@ -211,10 +221,10 @@ func TestImport(t *testing.T) {
 
 	mount := []string{s.root, "--mount", `\\builds\drop=` + share}
 	got := run(t, c, mount...)
-	if got.code != ops.ExitVerdict || got.Packages != 4 || got.LeftOut != 3 || got.Problems != 0 {
-		t.Errorf("import = exit %d with %+v, want 3, 4 packages and 3 files left out", got.code, got)
+	if got.code != ops.ExitVerdict || got.Packages != 4 || got.LeftOut != 2 || got.Absent != 1 || got.Problems != 0 {
+		t.Errorf("import = exit %d with %+v, want 3, 4 packages, 2 files left out and 1 absent", got.code, got)
 	}
-	for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "corrupt", gone + "/gone.pdb": "is missing"} {
+	for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "corrupt"} {
 		if !strings.Contains(got.why[path], why) {
 			t.Errorf("%s was left out because of %q, want %s", path, got.why[path], why)
 		}
@@ -236,7 +246,7 @@ func TestImport(t *testing.T) {
 	}
 
 	before := len(c.Packages())
-	if again := run(t, c, mount...); again.code != ops.ExitVerdict || again.LeftOut != 3 || again.Present != 3 || len(c.Packages()) != before {
+	if again := run(t, c, mount...); again.code != ops.ExitVerdict || again.LeftOut != 2 || again.Present != 3 || len(c.Packages()) != before {
 		t.Errorf("second import = exit %d with %s, want the same files left out, and no package", again.code, again.text)
 	}
 	for no, key := range []string{cut, bad, gone} {

@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 type record struct {
 	id       catalog.PackageID
 	series   string
+	product  string
 	index    uint64 // of the log entry that opened it
 	opened   time.Time
 	state    catalog.State
@@ -23,6 +25,10 @@ type record struct {
 	hash     string // of its transaction
 	folder   string // of its store, if the files belong to no transaction
 	comment  string // only with folder: see rangeOf
+	store    string // the label with the path of its store; see isFlat
+	isWhole  bool   // it is from a pool, and no member of its debs or rpms was left out
+
+	names map[nameUse]bool // of loose files
 
 	listed    bool // the ledger has read its list of files
 	abandoned bool // it is open, but its importer has stopped
@@ -33,6 +39,8 @@ func recordOf(p catalog.Package) record {
 		id: p.ID, series: seriesOf(p.Product, p.Version, p.Labels), index: p.OpenedIndex, opened: p.OpenedAt,
 		state: p.State, previous: p.Previous, files: p.Files, hash: p.Labels[catalog.LabelTransactionHash], folder: p.Labels[catalog.LabelFolder],
 	}
+	r.product, r.store = p.Product, p.Labels[catalog.LabelStore]
+	r.isWhole = p.Labels[catalog.LabelFileCount] == strconv.Itoa(p.Files)
 	if r.folder != "" {
 		r.comment = p.Comment
 	}
@@ -40,16 +48,28 @@ func recordOf(p catalog.Package) record {
 }
 
 // seriesOf returns the series of a package: the packages of one transaction are a series, and so are the packages with the
-// loose files of one product. The hash of a transaction is not part of it, because a repair of its list of files changes
-// the hash.
+// loose files of one product and store, and those of one build in a pool. The hash of a transaction is not part of it, because a repair
+// of its list of files changes the hash.
 func seriesOf(product, version string, labels map[string]string) string {
 	if id := labels[catalog.LabelTransaction]; id != "" {
 		return strings.Join([]string{id, labels[catalog.LabelTransactionDate], product, version}, "\n")
 	}
-	return looseSeries(product)
+	if build := buildOf(labels); build != "" {
+		return strings.Join([]string{build, product, version}, "\n")
+	}
+	return looseSeries(product, labels[catalog.LabelStore])
 }
 
-func looseSeries(product string) string { return "\n" + product }
+func looseSeries(product, store string) string {
+	if store == "" || store == topStore {
+		return "\n" + product
+	}
+	return "\n" + product + "\n" + line(store)
+}
+
+// isFlat reports whether a package of loose files is from a release that found neither inner stores nor pools. It may contain files
+// that now belong to a transaction or a source package.
+func (r *record) isFlat() bool { return r.folder != "" && r.store == "" }
 
 // isDeleted reports whether debuggers got the files until somebody deleted the package.
 func (r *record) isDeleted() bool {
@@ -77,6 +97,7 @@ type ledger struct {
 	packages  map[catalog.PackageID]*record
 	files     map[uint64][]entry  // by hashPath
 	conflicts map[uint64]conflict // by hashPath
+	archives  map[string]*record  // whole packages from a pool, by the fingerprints of their debs and rpms
 	forgotten []*record           // purged packages whose list of files the catalog no longer has
 }
 
@@ -100,7 +121,10 @@ type content struct {
 func contentOf(f catalog.File) content { return content{f.Size, [8]byte(f.SHA256[:])} }
 
 func newLedger(servers *ops.Servers) *ledger {
-	return &ledger{servers: servers, packages: map[catalog.PackageID]*record{}, files: map[uint64][]entry{}, conflicts: map[uint64]conflict{}}
+	return &ledger{
+		servers: servers, packages: map[catalog.PackageID]*record{}, files: map[uint64][]entry{}, conflicts: map[uint64]conflict{},
+		archives: map[string]*record{},
+	}
 }
 
 // add adds a package, or updates its state. It reads its list of files once.
@@ -113,7 +137,7 @@ func (l *ledger) add(ctx context.Context, now record) error {
 	if r.isAccepted() != now.isAccepted() { // somebody has retried it
 		r.listed = false
 	}
-	r.state, r.previous, r.files = now.state, now.previous, now.files
+	r.state, r.previous, r.files, r.isWhole = now.state, now.previous, now.files, now.isWhole
 	if r.listed || !r.isAccepted() && !r.hasFailed() {
 		return nil
 	}
@@ -125,9 +149,16 @@ func (l *ledger) add(ctx context.Context, now record) error {
 	if r.hasFailed() {
 		return l.addConflicts(ctx, files)
 	}
+	r.names = map[nameUse]bool{}
 	for _, f := range files {
 		key := hashPath(f.Path)
 		l.files[key] = append(l.files[key], entry{r, contentOf(f)})
+		if r.isWhole {
+			l.archives[fingerprintOf(f.Path)] = r
+		}
+		if use, ok := nameUseOf(f); ok && r.folder != "" {
+			r.names[use] = true
+		}
 	}
 	if len(files) < r.files {
 		l.forgotten = append(l.forgotten, r)

@@ -2,36 +2,24 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"path"
+	"io/fs"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/files/exported"
 	"symkeep/internal/files/symstore"
-	"symkeep/ops"
+	"symkeep/internal/symid"
 )
 
-// Bounds of a package of files that belong to no transaction.
-const (
-	partFiles = 2000
-	partBytes = 4 << 30 // as they are on the disk
-)
-
-// A pass reads the store once, and imports the files that the cluster does not have.
+// A pass reads one store once, and imports the files that the cluster does not have.
 type pass struct {
-	*importer
+	*share
 	store  *symstore.Store
-	memory *memory // of earlier passes; nil without --follow
-
-	// imported returns the packages of transactions, by their series, and updates the ledger of loose files. It asks
-	// the cluster once, and only if a file needs the answer.
-	imported func() (map[string][]record, error)
+	folder string // of the store: its slash-separated path from the root, or topStore
 
 	read   map[string]string // hashes of the transactions that this pass has read, by series; empty if one is unreadable
 	listed map[uint64]uint64 // for the hash of a file's path, the hash of the series of the last transaction that lists it
@@ -41,66 +29,34 @@ type pass struct {
 }
 
 // pass imports the transactions, and then the files that belong to none.
-func (im *importer) pass(ctx context.Context, m *memory) error {
-	store, err := symstore.Open(im.root)
-	if err != nil {
-		return &ops.ExitError{Code: ops.ExitUsage, Err: err}
-	}
-	p := &pass{importer: im, store: store, memory: m, read: map[string]string{}, listed: map[uint64]uint64{}, exportedFiles: map[uint64]bool{}}
-	p.imported = sync.OnceValues(func() (map[string][]record, error) { return im.listImported(ctx) })
-	if m.isFirst() { // report a wrong URL even if the store is empty
-		if _, err := p.imported(); err != nil {
-			return err
-		}
-	}
-	if err := p.transactions(ctx); err != nil || m.onlyNewTransactions() {
+func (s *share) pass(ctx context.Context, folder string, store *symstore.Store) error {
+	p := &pass{share: s, store: store, folder: folder, read: map[string]string{}, listed: map[uint64]uint64{}, exportedFiles: map[uint64]bool{}}
+	if err := p.transactions(ctx); err != nil || s.memory.onlyNewTransactions() {
 		return err
 	}
 	return p.tree(ctx)
 }
 
-// listImported returns the packages of transactions by their series, and adds the other imported packages to im.loose.
-func (im *importer) listImported(ctx context.Context) (map[string][]record, error) {
-	bySeries := map[string][]record{}
-	for p, err := range im.servers.EachPackage(ctx, labeled(catalog.LabelTransactionHash, "*")) {
-		if err != nil {
-			return nil, err
-		}
-		r := recordOf(p)
-		bySeries[r.series] = append(bySeries[r.series], r)
-	}
-	for p, err := range im.servers.EachPackage(ctx, labeled(catalog.LabelFolder, "*")) {
-		if err != nil {
-			return nil, err
-		}
-		if r := recordOf(p); r.isDeleted() || im.isOwn(&r) || im.loose.packages[r.id] != nil {
-			if err := im.loose.add(ctx, r); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return bySeries, nil
-}
-
-func labeled(label, pattern string) api.PackagesQuery {
-	return api.PackagesQuery{Labels: map[string]string{label: pattern}, Limit: 500} // the largest page that a server returns
-}
-
-// isOwn reports whether a package has loose files of this store. The store may have another path on another machine.
-func (im *importer) isOwn(r *record) bool {
-	return r.folder == line(im.root) || r.series == looseSeries(im.product)
-}
-
-// transactions imports the transactions that this pass has not read yet.
+// transactions imports the transactions that this pass has not read yet. It reads all their lists first, so that it imports nothing
+// from a store in another code page.
 func (p *pass) transactions(ctx context.Context) error {
 	all, err := p.store.Transactions(p.out.problem)
 	if err != nil {
-		return fmt.Errorf("%s: %w", p.root, err)
+		return unreadableStore{err}
 	}
-	all = slices.DeleteFunc(all, func(t symstore.Transaction) bool { return !p.list(t) })
+	var unread []symstore.Transaction
+	for _, t := range all {
+		isNew, err := p.list(t)
+		if err != nil {
+			return err
+		}
+		if isNew {
+			unread = append(unread, t)
+		}
+	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(p.parallel)
-	for _, t := range all {
+	for _, t := range unread {
 		if gctx.Err() != nil {
 			break
 		}
@@ -113,48 +69,64 @@ func (p *pass) transactions(ctx context.Context) error {
 }
 
 // list records which files a transaction has, and reports whether the pass has to import it.
-func (p *pass) list(t symstore.Transaction) bool {
-	series := transactionBatch(t).series()
-	if _, read := p.read[series]; read || p.memory.skips(series) {
-		return false
+func (p *pass) list(t symstore.Transaction) (bool, error) {
+	b := p.transactionBatch(t)
+	series := b.series()
+	if _, read := p.read[series]; read || p.memory.skips(b.seriesInStore()) {
+		return false, nil
 	}
-	p.read[series] = p.entries(t, func(e symstore.Entry) { p.listed[hashPath(keyOf(e))] = hash(series) })
-	return p.read[series] != ""
+	var err error
+	p.read[series], err = p.entries(t, func(e symstore.Entry) {
+		p.listed[hashPath(keyOf(e))] = hash(series)
+		for _, stem := range catalog.Stems(symid.Lower(e.Name)) {
+			p.published[stem] = true
+		}
+	})
+	return p.read[series] != "", err
 }
 
-// entries calls visit for each file of a transaction, and returns the hash of the transaction, or "" if it is unreadable.
-func (p *pass) entries(t symstore.Transaction, visit func(symstore.Entry)) string {
+// entries calls visit for each file of a transaction, and returns the hash of the transaction, or "" if it is unreadable. The only
+// error that it returns instead of reporting it is symstore.ErrCodePage.
+func (p *pass) entries(t symstore.Transaction, visit func(symstore.Entry)) (string, error) {
 	sum, err := p.store.Files(t, func(e symstore.Entry) error {
 		visit(e)
 		return nil
 	}, p.out.problem)
-	if err != nil {
+	switch {
+	case errors.Is(err, symstore.ErrCodePage):
+		return "", err
+	case errors.Is(err, fs.ErrNotExist):
+		p.out.absentList(p.transactionBatch(t))
+	case err != nil:
 		p.out.problem(fmt.Errorf("transaction %s: %w", t.ID, err))
 	}
-	return sum
+	return sum, nil
 }
 
 func keyOf(e symstore.Entry) string { return e.Name + "/" + e.ID + "/" + e.Name }
 
 // transactionBatch returns the batch of a transaction, without files and without the label of its hash.
-func transactionBatch(t symstore.Transaction) *batch {
+func (p *pass) transactionBatch(t symstore.Transaction) *batch {
 	b := &batch{
-		transaction: t.ID, product: line(t.Product), version: line(t.Version), comment: t.Comment,
+		store: p.folder, transaction: t.ID, product: line(t.Product), version: line(t.Version), comment: t.Comment,
 		labels: map[string]string{catalog.LabelTransaction: line(t.ID), catalog.LabelTransactionDate: line(t.Time)},
 	}
 	if strings.TrimSpace(t.Version) == "" {
 		b.version = line(t.Time) // packages need one
+	}
+	if p.folder != topStore {
+		b.labels[catalog.LabelStore] = line(p.folder)
 	}
 	return b
 }
 
 // transaction imports the files of a transaction that its packages in the cluster do not have.
 func (p *pass) transaction(ctx context.Context, t symstore.Transaction) error {
-	b := transactionBatch(t)
+	b := p.transactionBatch(t)
 	series := b.series()
 	var found []*file
 	seen := map[uint64]bool{} // two source files may have one key
-	sum := p.entries(t, func(e symstore.Entry) {
+	sum, err := p.entries(t, func(e symstore.Entry) {
 		if key := hashPath(keyOf(e)); !seen[key] {
 			seen[key] = true
 			place, err := p.store.Find(e.Name, e.ID)
@@ -164,15 +136,28 @@ func (p *pass) transaction(ctx context.Context, t symstore.Transaction) error {
 		}
 	})
 	if sum == "" {
-		return nil
+		return err
 	}
 	b.labels[catalog.LabelTransactionHash] = sum
-	found, stable := p.memory.changed(series, found)
+	found, stable := p.memory.changed(b.seriesInStore(), found)
 	if !stable || len(found) == 0 {
 		return nil
 	}
 	b.files = found
-	return p.deliverTransaction(ctx, b)
+	b.garbledSeries = p.garbledSeries(t)
+	if err := p.deliverTransaction(ctx, b); err != nil {
+		return err
+	}
+	if t.Guessed && len(b.pushed) > 0 {
+		p.out.guessedCodePage(p.dirOf(p.folder))
+	}
+	return nil
+}
+
+// garbledSeries returns the series that a transaction has got from an import without --code-page.
+func (p *pass) garbledSeries(t symstore.Transaction) string {
+	t.Product, t.Version = p.codePage.AsWestern(t.Product), p.codePage.AsWestern(t.Version)
+	return p.transactionBatch(t).series()
 }
 
 // deliverTransaction pushes the files of a batch that the packages of its series do not have.
@@ -183,7 +168,11 @@ func (p *pass) deliverTransaction(ctx context.Context, b *batch) error {
 		return err
 	}
 	b.ledger = newLedger(&p.servers)
-	for _, r := range imported[series] {
+	records := imported.transactions[series]
+	if b.garbledSeries != series {
+		records = slices.Concat(records, imported.transactions[b.garbledSeries])
+	}
+	for _, r := range records {
 		if err := b.ledger.add(ctx, r); err != nil {
 			return err
 		}
@@ -194,96 +183,6 @@ func (p *pass) deliverTransaction(ctx context.Context, b *batch) error {
 	if len(b.pushed) == 0 && b.ledger.hasAccepted() {
 		p.out.present()
 	}
-	p.memory.finish(series, b.files)
+	p.memory.finish(b.seriesInStore(), b.files)
 	return nil
-}
-
-// tree imports the files that belong to no transaction, in packages of bounded size. It pushes one package at a time,
-// because the packages of a series follow each other.
-func (p *pass) tree(ctx context.Context) error {
-	var part []*file
-	var size int64
-	whole := p.looseBatch(nil)
-	series := looseSeries(p.product)
-	prepare := sync.OnceValue(func() error { return p.addOrphans(ctx) })
-	err := p.store.Walk(func(item symstore.Item) error {
-		if ctx.Err() != nil || p.isListed(item.Path) || p.isExported(item.Place.Path) {
-			return context.Cause(ctx)
-		}
-		if path.Base(item.Path) == exported.ContentsName {
-			return p.importExportedPackage(ctx, item.Place.Path)
-		}
-		found, stable := p.memory.changed(series, []*file{p.inspect(item, nil)})
-		if !stable || len(found) == 0 {
-			return nil
-		}
-		if err := prepare(); err != nil {
-			return err
-		}
-		if f := found[0]; p.skips(whole, f) {
-			p.memory.finish(series, found)
-		} else {
-			part, size = append(part, f), size+f.size
-		}
-		if len(part) < partFiles && size < partBytes {
-			return nil
-		}
-		full := part
-		part, size = nil, 0
-		return p.part(ctx, full)
-	}, p.out.problem)
-	if err != nil || len(part) == 0 {
-		return err
-	}
-	return p.part(ctx, part)
-}
-
-func (p *pass) isListed(file string) bool {
-	_, listed := p.listed[hashPath(file)]
-	return listed
-}
-
-// addOrphans adds deleted packages of transactions to the ledger of loose files, if the store no longer has these
-// transactions as they were imported. Their files may still be there.
-func (p *pass) addOrphans(ctx context.Context) error {
-	imported, err := p.imported()
-	if err != nil {
-		return err
-	}
-	for series, records := range imported {
-		for _, r := range records {
-			if r.isDeleted() && r.hash != p.read[series] {
-				if err := p.loose.add(ctx, r); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// part imports some files that belonged to no transaction when the walk found them.
-func (p *pass) part(ctx context.Context, files []*file) error {
-	if err := p.transactions(ctx); err != nil { // builds may have added some since the pass began
-		return err
-	}
-	files = slices.DeleteFunc(files, func(f *file) bool { return p.isListed(f.path) })
-	if len(files) == 0 {
-		return nil
-	}
-	b := p.looseBatch(files)
-	if err := p.deliver(ctx, b); err != nil {
-		return err
-	}
-	p.memory.finish(b.series(), files)
-	return nil
-}
-
-// looseBatch returns the batch of files that belong to no transaction.
-func (im *importer) looseBatch(files []*file) *batch {
-	b := &batch{product: im.product, version: im.version, labels: map[string]string{catalog.LabelFolder: line(im.root)}, ledger: im.loose, files: files}
-	if len(files) > 0 {
-		b.comment = rangeOf(files)
-	}
-	return b
 }

@@ -21,13 +21,17 @@ import (
 
 // A batch is files of one series.
 type batch struct {
+	store       string // as pass.folder; empty for a pool
 	transaction string // id; empty if the files belong to none
 	exported    bool   // the files were a package, whose id is transaction, and are pushed as they are
+	unpacked    bool   // the files need no staging
 	product     string
 	version     string
 	comment     string
 	labels      map[string]string
 	files       []*file
+
+	garbledSeries string // see pass.garbledSeries
 
 	ledger *ledger             // has the packages of the series
 	pushed []catalog.PackageID // good packages
@@ -35,15 +39,26 @@ type batch struct {
 
 func (b *batch) series() string { return seriesOf(b.product, b.version, b.labels) }
 
+// seriesInStore tells the batches of two stores apart. A build that publishes to both may write the same line to each.
+func (b *batch) seriesInStore() string { return b.store + "\n" + b.series() }
+
+func (b *batch) isPool() bool { return b.store == "" }
+
 // String names a batch in messages.
 func (b *batch) String() string {
-	if b.exported {
+	inStore := ""
+	if b.store != topStore {
+		inStore = " in " + b.store
+	}
+	switch {
+	case b.exported:
 		return "package " + b.transaction
+	case b.isPool():
+		return buildOf(b.labels)
+	case b.transaction != "":
+		return "transaction " + b.transaction + inStore
 	}
-	if b.transaction != "" {
-		return "transaction " + b.transaction
-	}
-	return "files " + b.comment
+	return "files " + b.comment + inStore
 }
 
 // Limits of the attempts to push one batch.
@@ -85,7 +100,7 @@ func (im *importer) deliver(ctx context.Context, b *batch) error {
 		case r.Verdict == catalog.Good:
 			b.pushed = append(b.pushed, r.Package)
 			im.out.imported(b, r)
-			if now = nil; len(later) == 0 && b.transaction != "" {
+			if now = nil; len(later) == 0 && b.ledger != im.loose {
 				return nil // nobody reads this ledger any more
 			}
 		case r.Verdict == catalog.Failed:

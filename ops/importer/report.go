@@ -3,7 +3,6 @@ package importer
 import (
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 
 	"symkeep/internal/api"
@@ -15,7 +14,8 @@ import (
 
 // An event is one line of --json.
 type event struct {
-	Event       string            `json:"event"` // imported, left-out, note, problem
+	Event       string            `json:"event"`           // imported, left-out, note, problem, restored
+	Store       string            `json:"store,omitempty"` // if it is below the imported directory
 	Transaction string            `json:"transaction,omitempty"`
 	Package     catalog.PackageID `json:"package,omitempty"`
 	Product     string            `json:"product,omitempty"`
@@ -26,19 +26,18 @@ type event struct {
 	Message     string            `json:"message,omitempty"`
 }
 
-// totals is the last line of --json.
-type totals struct {
-	Event    string `json:"event"` // done
-	Packages int    `json:"packages"`
-	Files    int    `json:"files"`
-	Bytes    int64  `json:"bytes"`
-	Present  int    `json:"present"`  // transactions that were in the cluster
-	Deleted  int    `json:"deleted"`  // files that were deleted in the cluster
-	LeftOut  int    `json:"left_out"` // files
-	Problems int    `json:"problems"` // records and folders of the store that cannot be read
+// event returns an event about a batch.
+func (b *batch) event(kind string) event {
+	e := event{Event: kind, Transaction: b.transaction}
+	if b.store != topStore {
+		e.Store = b.store
+	}
+	return e
+}
 
-	Restored   int      `json:"restored,omitempty"`    // files that the cluster had lost
-	LeftBehind []string `json:"left_behind,omitempty"` // what exported packages do not contain
+func (e event) about(path, message string) event {
+	e.Path, e.Message = path, message
+	return e
 }
 
 // An output prints events and counts them. It is safe for concurrent use.
@@ -48,12 +47,15 @@ type output struct {
 
 	mu      sync.Mutex
 	total   totals
+	found   findings
 	told    map[uint64]bool // hashes of events, which retries and later passes do not repeat
 	later   bool            // the first pass is over, which has counted the skipped files
 	stuckIn catalog.PackageID
 }
 
-func newOutput(w io.Writer) *output { return &output{w: w, told: map[uint64]bool{}} }
+func newOutput(w io.Writer) *output {
+	return &output{w: w, found: newFindings(), told: map[uint64]bool{}}
+}
 
 // tell prints an event, unless it was printed before, and calls count to update the totals. An output that nobody reads
 // does not end the import.
@@ -77,7 +79,8 @@ func (o *output) tell(e event, text string, count func(*totals)) {
 }
 
 func (o *output) imported(b *batch, r api.Result) {
-	e := event{Event: "imported", Transaction: b.transaction, Package: r.Package, Product: b.product, Version: b.version}
+	e := b.event("imported")
+	e.Package, e.Product, e.Version = r.Package, b.product, b.version
 	for _, f := range r.Files {
 		if f.Status != api.FileIgnored {
 			e.Files++
@@ -100,13 +103,19 @@ func (o *output) restored(b *batch, path string, id catalog.PackageID) {
 
 // leaveOut tells why a file is not imported.
 func (o *output) leaveOut(b *batch, path, why string) {
-	o.tell(event{Event: "left-out", Transaction: b.transaction, Path: path, Message: why},
+	o.tell(b.event("left-out").about(path, why),
 		fmt.Sprintf("left out %s of %s: %s", path, b, why), func(t *totals) { t.LeftOut++ })
+}
+
+// leaveOutPoolFile tells why a deb or an rpm is not imported.
+func (o *output) leaveOutPoolFile(path string, why error) {
+	text := catalog.Text(why)
+	o.tell(event{Event: "left-out", Path: path, Message: text}, fmt.Sprintf("left out %s: %s", path, text), func(t *totals) { t.LeftOut++ })
 }
 
 // leaveOutAll tells why the remaining files of a batch are not imported.
 func (o *output) leaveOutAll(b *batch, files int, why string) {
-	o.tell(event{Event: "left-out", Transaction: b.transaction, Message: why},
+	o.tell(b.event("left-out").about("", why),
 		fmt.Sprintf("left out all files of %s: %s", b, why), func(t *totals) { t.LeftOut += files })
 }
 
@@ -124,7 +133,71 @@ func (o *output) note(b *batch, path, text string) {
 	if path != "" {
 		about = path + " of " + about
 	}
-	o.tell(event{Event: "note", Transaction: b.transaction, Path: path, Message: text}, fmt.Sprintf("note on %s: %s", about, text), func(*totals) {})
+	o.tell(b.event("note").about(path, text), fmt.Sprintf("note on %s: %s", about, text), func(*totals) {})
+}
+
+// remark tells about a whole store.
+func (o *output) remark(text string) {
+	o.tell(event{Event: "note", Message: text}, "note: "+text, func(*totals) {})
+}
+
+// foundStore tells about a store below the root.
+func (o *output) foundStore(folder string) { o.remark("found the store " + folder) }
+
+// guessedCodePage tells that imported text may be garbled.
+func (o *output) guessedCodePage(dir string) {
+	o.remark("read the text in " + dir + " as Windows-1252; if a product looks garbled, import it again with --code-page and --regroup")
+}
+
+// record changes the findings for the summary.
+func (o *output) record(change func(*findings)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	change(&o.found)
+}
+
+// absent records how many files of a transaction the store no longer has.
+func (o *output) absent(b *batch, files int) {
+	if files == 0 {
+		return
+	}
+	o.record(func(f *findings) {
+		f.absent[b.seriesInStore()] = files
+		f.newestAbsent = max(f.newestAbsent, b.labels[catalog.LabelTransactionDate])
+	})
+}
+
+// absentList records a transaction whose list of files is gone.
+func (o *output) absentList(b *batch) {
+	o.record(func(f *findings) {
+		f.absentLists[b.seriesInStore()] = true
+		f.newestAbsent = max(f.newestAbsent, b.labels[catalog.LabelTransactionDate])
+	})
+}
+
+func (o *output) skippedFolder(local string) { o.record(func(f *findings) { f.skipped[local] = true }) }
+
+func (o *output) skippedSource(local string) {
+	o.record(func(f *findings) { f.sources[hash(local)] = true })
+}
+
+// ungrouped records a file that stays in a package with a wrong product and version.
+func (o *output) ungrouped(b *batch, file *file) {
+	o.record(func(f *findings) { f.ungrouped[hash(b.store+"\n"+file.path)] = true })
+}
+
+// finishedBuild records the result for one build in a pool.
+func (o *output) finishedBuild(b *batch) {
+	o.record(func(f *findings) {
+		switch {
+		case len(b.pushed) > 0:
+			f.pool = true
+			f.undated = f.undated || b.labels[catalog.LabelTransactionDate] == ""
+		case b.ledger.hasAccepted() && !o.later:
+			f.builds++
+			o.total.Present++
+		}
+	})
 }
 
 // problem tells about a part of the store that cannot be read.
@@ -173,41 +246,12 @@ func (o *output) beginLastPass() {
 	defer o.mu.Unlock()
 	o.total.LeftOut, o.total.Problems, o.stuckIn = 0, 0, ""
 	clear(o.told)
+	clear(o.found.absent)
+	clear(o.found.absentLists)
+	o.found.newestAbsent = ""
 }
 
-// summary prints the totals.
-func (o *output) summary() error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	t := o.total
-	if o.json {
-		t.Event = "done"
-		return render.WriteJSON(o.w, t)
-	}
-	for _, item := range t.LeftBehind {
-		render.Wrap(o.w, "left behind: ", item)
-	}
-	parts := []string{fmt.Sprintf("%s with %s, %s", render.Count(t.Packages, "package"), render.Count(t.Files, "file"), render.Size(t.Bytes))}
-	if t.Present > 0 {
-		parts = append(parts, render.Count(t.Present, "transaction")+" imported before")
-	}
-	if t.Restored > 0 {
-		parts = append(parts, render.Count(t.Restored, "lost file")+" restored")
-	}
-	if t.Deleted > 0 {
-		parts = append(parts, render.Count(t.Deleted, "file")+" deleted in the cluster")
-	}
-	if t.LeftOut > 0 {
-		parts = append(parts, render.Count(t.LeftOut, "file")+" left out")
-	}
-	if t.Problems > 0 {
-		parts = append(parts, render.Count(t.Problems, "part")+" of the store cannot be read")
-	}
-	_, err := fmt.Fprintln(o.w, "done: "+strings.Join(parts, "; "))
-	return err
-}
-
-// outcome returns nil if every file of the store is served or was deleted in the cluster.
+// outcome returns nil if every file that the store still has is served or was deleted in the cluster.
 func (o *output) outcome() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

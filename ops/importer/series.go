@@ -44,6 +44,9 @@ func (im *importer) refresh(ctx context.Context, b *batch) error {
 	if b.transaction != "" {
 		q = labeled(catalog.LabelTransaction, b.labels[catalog.LabelTransaction])
 	}
+	if b.isPool() {
+		q = labeled(catalog.LabelSourcePackage, b.labels[catalog.LabelSourcePackage])
+	}
 	q.Product = b.product
 	for p, err := range im.servers.EachPackage(ctx, q) {
 		if err != nil {

@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"cmp"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -32,33 +34,89 @@ func (im *importer) skips(b *batch, f *file) bool {
 // Only its own packages count for a transaction. If another transaction has the same file, each needs a reference, because
 // retention deletes them at different times.
 func (im *importer) holder(b *batch, f *file) *record {
-	if b.transaction == "" {
-		if r := b.ledger.find(f, im.isOwn, (*record).isDeleted); r != nil {
+	switch {
+	case b.isPool():
+		if r := b.ledger.find(f, f.path, nobody, everybody); r != nil {
 			return r
 		}
-		return b.ledger.findForgotten(func(r *record) bool { return r.folder != "" && im.isOwn(r) && probablyHad(r, f) })
+		return im.ungroupedHolder(b, f)
+	case b.transaction == "":
+		return im.looseHolder(b, f)
 	}
-	if r := b.ledger.find(f, func(*record) bool { return true }, nil); r != nil {
+	inSeries := func(r *record) bool { return r.series == b.series() }
+	inStore := func(r *record) bool {
+		return inSeries(r) && (r.store == "" || b.store == topStore || r.store == line(b.store))
+	}
+	if r := b.ledger.find(f, f.path, inStore, inSeries); r != nil {
 		return r
 	}
 	if r := b.ledger.findForgotten(func(r *record) bool { return r.hash == b.labels[catalog.LabelTransactionHash] }); r != nil {
 		return r
 	}
+	if r := im.ungroupedHolder(b, f); r != nil {
+		return r
+	}
 	// An earlier run may have imported the file as a loose one, because it could not read the transaction.
 	missed := func(r *record) bool { return r.folder != "" && r.isDeleted() && b.existedAt(r.opened) }
-	own := func(r *record) bool { return missed(r) && im.isOwn(r) }
-	if r := im.loose.find(f, own, missed); r != nil {
+	own := func(r *record) bool { return missed(r) && im.isOwn(b.store, r) }
+	if r := im.loose.find(f, f.path, own, missed); r != nil {
 		return r
 	}
 	return im.loose.findForgotten(func(r *record) bool { return own(r) && probablyHad(r, f) })
 }
 
-// find returns a package that has a file, and prefers a good one. It searches the packages that own selects, which come
+// looseHolder is holder for a file without a transaction.
+func (im *importer) looseHolder(b *batch, f *file) *record {
+	own := func(r *record) bool { return im.isOwn(b.store, r) }
+	if r := b.ledger.find(f, f.path, own, (*record).isDeleted); r != nil {
+		return r
+	}
+	if r := im.flatHolder(b, f); r != nil {
+		return r
+	}
+	return b.ledger.findForgotten(func(r *record) bool { return r.folder != "" && own(r) && probablyHad(r, f) })
+}
+
+// ungroupedHolder returns a package that has a file of a transaction or a pool under a wrong product and version. Importing the file
+// again would make a duplicate, so that needs --regroup. What was deleted stays deleted even then.
+func (im *importer) ungroupedHolder(b *batch, f *file) *record {
+	if b.exported {
+		return nil
+	}
+	isGarbled := func(r *record) bool { return r.series == b.garbledSeries && r.series != b.series() }
+	r := cmp.Or(b.ledger.find(f, f.path, isGarbled, nobody), im.flatHolder(b, f))
+	switch {
+	case r == nil || r.isFlat() && !b.existedAt(r.opened):
+		return nil
+	case r.state != catalog.StateGood:
+		return r
+	case im.regroup:
+		return nil
+	}
+	im.out.ungrouped(b, f)
+	return r
+}
+
+// flatHolder returns a flat package that has a file: by its key if the store was imported by itself, or by its path from the root.
+func (im *importer) flatHolder(b *batch, f *file) *record {
+	ofRoot := func(r *record) bool { return r.isFlat() && im.isOwn(topStore, r) }
+	if b.isPool() { // the path has no ID, so only the content tells
+		return im.loose.find(f, f.fromRoot, nobody, ofRoot)
+	}
+	ofStore := func(r *record) bool { return r.isFlat() && im.isOwn(b.store, r) }
+	asMember := f.fromRoot + "/" + path.Base(f.path) // a cabinet was opened like any other archive
+	return cmp.Or(im.loose.find(f, f.path, ofStore, nobody), im.loose.find(f, f.fromRoot, ofRoot, nobody), im.loose.find(f, asMember, ofRoot, nobody))
+}
+
+func everybody(*record) bool { return true }
+func nobody(*record) bool    { return false }
+
+// find returns a package that has a file under a path, and prefers a good one. It searches the packages that own selects, which come
 // from this store, and those that other selects. For the latter only the same content counts.
-func (l *ledger) find(f *file, own, other func(*record) bool) (found *record) {
-	for _, e := range l.files[hashPath(f.path)] {
+func (l *ledger) find(f *file, path string, own, other func(*record) bool) (found *record) {
+	for _, e := range l.files[hashPath(path)] {
 		isOwn := own(e.pkg)
-		if !e.pkg.isAccepted() || !isOwn && (other == nil || !other(e.pkg)) {
+		if !e.pkg.isAccepted() || !isOwn && !other(e.pkg) {
 			continue
 		}
 		if isOwn && (f.err != nil || f.superseded || f.unchangedSince(e.pkg.opened, e.size)) || e.isContentOf(f) {

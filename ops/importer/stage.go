@@ -11,6 +11,7 @@ import (
 	"path"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +20,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/files/symstore"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/validate"
@@ -32,35 +34,47 @@ func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files
 	g.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for i, f := range files {
 		g.Go(func() error {
-			if f.err != nil || b.exported {
+			if f.err != nil || b.unpacked {
 				staged[i] = []*file{f}
 				return nil
 			}
 			var err error
-			switch staged[i], err = prepare(gctx, dir, *f); {
-			case gctx.Err() != nil:
-				return context.Cause(gctx)
-			case durable.IsNoSpace(err):
-				return fmt.Errorf("cannot extract %s: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", f.local, syscall.ENOSPC)
-			case err != nil:
-				staged[i], f.unreadable = []*file{{path: f.path, err: err}}, !container.Faulty(err)
+			if staged[i], err = prepare(gctx, dir, *f); err != nil {
+				staged[i], f.unreadable = []*file{{path: f.path, fromRoot: f.fromRoot, err: err}}, !container.Faulty(err)
 			}
-			return nil
+			return fatalStagingError(gctx, f, err)
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
+	absent := 0
+	defer func() { im.out.absent(b, absent) }()
 	return slices.DeleteFunc(slices.Concat(staged...), func(f *file) bool {
-		if f.err != nil && !im.skips(b, f) {
+		switch {
+		case f.err == nil || im.skips(b, f):
+		case errors.Is(f.err, symstore.ErrAbsent):
+			absent++
+		default:
 			im.out.leaveOut(b, f.path, catalog.Text(f.err))
 		}
 		return f.err != nil
 	}), nil
 }
 
+// fatalStagingError returns an error if the failure to unpack a file is not about that file, and would repeat itself for the others.
+func fatalStagingError(ctx context.Context, f *file, err error) error {
+	if durable.IsNoSpace(err) {
+		return fmt.Errorf("cannot extract %s: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", f.local, syscall.ENOSPC)
+	}
+	return context.Cause(ctx)
+}
+
 // prepare returns a file as it is pushed, or the members of an archive.
 func prepare(ctx context.Context, dir *extract.Dir, f file) (_ []*file, err error) {
+	if f.spare != "" && (f.size == 0 || isDamaged(ctx, &f)) { // as after a debugger has failed to unpack it
+		f.local, f.packed, f.digest = f.spare, true, catalog.Digest{}
+	}
 	if f.packed {
 		if f.local, err = unpack(ctx, dir, f.local); err != nil {
 			return nil, err
@@ -90,15 +104,22 @@ func prepare(ctx context.Context, dir *extract.Dir, f file) (_ []*file, err erro
 
 // expand returns the members of an archive that debuggers can use. The importer compares and leaves out members one by one.
 func expand(ctx context.Context, dir *extract.Dir, f *file, in io.ReaderAt) ([]*file, error) {
-	dir.KeepBundlesClosed()
-	members, err := dir.Expand(ctx, in, f.size, f.path, nil)
+	members, err := membersOf(ctx, dir, f, f.path, in)
 	if errors.Is(err, validate.ErrNoSymbols) || container.Faulty(err) {
 		return []*file{f}, nil // the push decides whether that is an error
 	}
+	return members, err
+}
+
+// membersOf unpacks an archive, and returns its useful members with paths below a prefix. The errors are those of extract.Dir.Expand.
+func membersOf(ctx context.Context, dir *extract.Dir, f *file, prefix string, in io.ReaderAt) ([]*file, error) {
+	dir.KeepBundlesClosed()
+	members, err := dir.Expand(ctx, in, f.size, prefix, nil)
 	var files []*file
 	for _, m := range members {
 		if !m.Ignored {
-			files = append(files, &file{path: m.Path, local: m.Local, err: m.Archive, size: m.Size, changed: f.changed, digest: m.SHA256})
+			fromRoot := f.fromRoot + strings.TrimPrefix(m.Path, prefix)
+			files = append(files, &file{path: m.Path, fromRoot: fromRoot, local: m.Local, err: m.Archive, size: m.Size, changed: f.changed, digest: m.SHA256})
 		}
 	}
 	return files, err

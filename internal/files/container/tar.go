@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 	"strings"
+	"time"
 
 	"symkeep/internal/symfile"
 )
@@ -55,22 +56,38 @@ const arHead = 60
 // deb visits the files of a Debian package: of its ar archive, the member
 // data.tar and no other (deb(5)).
 func (w *walk) deb() error {
-	for off := int64(8); off < w.size; {
-		head, err := symfile.Read(w.in, w.size, off, arHead, "deb member header", ErrDamaged)
+	data, err := FindDebPart(Source{ReaderAt: w.in, Size: w.size, Name: w.name}, "data")
+	if err != nil {
+		return w.fault("%s: %v", w.name, err)
+	}
+	return w.debData(strings.TrimPrefix(data.Name, "data.tar"), io.NewSectionReader(data, 0, data.Size))
+}
+
+// A DebPart is one of the tar archives in a Debian package.
+type DebPart struct {
+	Source
+	Modified time.Time
+}
+
+// FindDebPart returns the archive with a stem, "control" or "data", in a Debian package.
+func FindDebPart(deb Source, stem string) (DebPart, error) {
+	for off := int64(8); off < deb.Size; {
+		head, err := symfile.Read(deb, deb.Size, off, arHead, "deb member header", ErrDamaged)
 		if err != nil {
-			return w.fault("%s: %v", w.name, err)
+			return DebPart{}, err
 		}
 		size, ok := decimal(strings.TrimSpace(string(head[48:58])))
-		if !ok || string(head[58:]) != "`\n" || size > w.size-off-arHead {
-			return damaged("%s: deb: member header at %#x: invalid size %.10q in a file of %d bytes", w.name, off, head[48:58], w.size)
+		if !ok || string(head[58:]) != "`\n" || size > deb.Size-off-arHead {
+			return DebPart{}, damaged("%s: deb: member header at %#x: invalid size %.10q in a file of %d bytes", deb.Name, off, head[48:58], deb.Size)
 		}
 		name := strings.TrimSuffix(strings.TrimSpace(string(head[:16])), "/")
-		if stem, ext, _ := strings.Cut(name, ".tar"); stem == "data" {
-			return w.debData(ext, io.NewSectionReader(w.in, off+arHead, size))
+		if strings.HasPrefix(name, stem+".tar") {
+			seconds, _ := decimal(strings.TrimSpace(string(head[16:28])))
+			return DebPart{Source{ReaderAt: io.NewSectionReader(deb, off+arHead, size), Size: size, Name: name}, time.Unix(seconds, 0)}, nil
 		}
 		off += arHead + size + size&1
 	}
-	return damaged("%s: deb: data.tar is missing", w.name)
+	return DebPart{}, damaged("%s: deb: %s.tar is missing", deb.Name, stem)
 }
 
 func (w *walk) debData(ext string, r io.Reader) error {

@@ -2,6 +2,7 @@ package symstore
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"iter"
 	"os"
@@ -9,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
-	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 )
 
@@ -47,21 +48,55 @@ func Canonical(file string) string {
 }
 
 // fold returns one form of a name on the disk for all letter cases and code pages.
-func fold(name string) string { return symid.Lower(container.UTF8Name(name)) }
+func (s *Store) fold(name string) string { return symid.Lower(s.page.decode(name)) }
 
 // spellings has the names in a folder as they are on the disk, by their folded names.
 type spellings map[string][]string
 
-func readSpellings(dir string) (spellings, error) {
+func (s *Store) readSpellings(dir string) (spellings, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	names := make(spellings, len(entries))
 	for _, e := range entries {
-		folded := fold(e.Name())
+		folded := s.fold(e.Name())
 		names[folded] = append(names[folded], e.Name())
 	}
+	return names, nil
+}
+
+// maxListed bounds the names in listings.
+const maxListed = 500_000
+
+// listings caches the folders that searches have read. Otherwise each file that a cleaned store has lost would cost a listing of all
+// other builds with its name.
+type listings struct {
+	mu    sync.Mutex
+	byDir map[string]spellings
+	names int
+}
+
+// cachedSpellings is readSpellings through the cache.
+func (s *Store) cachedSpellings(dir string) (spellings, error) {
+	l := &s.listings
+	l.mu.Lock()
+	names, cached := l.byDir[dir]
+	l.mu.Unlock()
+	if cached {
+		return names, nil
+	}
+	names, err := s.readSpellings(dir)
+	if err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byDir == nil || l.names > maxListed {
+		l.byDir, l.names = map[string]spellings{}, 0
+	}
+	l.byDir[dir] = names
+	l.names += len(names) + 1
 	return names, nil
 }
 
@@ -98,12 +133,17 @@ func (s *Store) subfolders(dirs []string, name string) ([]string, error) {
 			names = spellings{name: {name}}
 		} else if dir != s.root {
 			var err error
-			if names, err = readSpellings(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if names, err = s.cachedSpellings(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return nil, err
 			}
 		}
-		for _, spelling := range names[fold(name)] {
-			if inner := filepath.Join(dir, spelling); isFolder(inner) {
+		for _, spelling := range names[s.fold(name)] {
+			inner := filepath.Join(dir, spelling)
+			fi, err := os.Stat(inner)
+			if err != nil { // such as a link to a volume that is not mounted, whose files must not count as absent
+				return nil, fmt.Errorf("cannot enter the directory: %v", err)
+			}
+			if fi.IsDir() {
 				found = append(found, inner)
 			}
 		}

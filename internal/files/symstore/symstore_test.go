@@ -31,7 +31,7 @@ func tree(t testing.TB, files map[string]string) string {
 func open(t testing.TB, files map[string]string) (*symstore.Store, string) {
 	t.Helper()
 	root := tree(t, files)
-	s, err := symstore.Open(root)
+	s, err := symstore.Open(root, symstore.CodePage{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestTransactions(t *testing.T) {
 		{"old version", `0000000096,add,ptr,10/09/99,00:08:32,Windows Vista SP 1,x86 fre 1.156c-RTM-2,Added from \\mybuilds\symbols,`,
 			symstore.Transaction{ID: "0000000096", Time: "1999-10-09 00:08:32", Product: "Windows Vista SP 1", Version: "x86 fre 1.156c-RTM-2", Comment: `Added from \\mybuilds\symbols`}},
 		{"code page 1252", "0000000002,add,file,01/02/2020,00:00:00,\"Gr\xf6\xdfe\",\"\",\"last", // no end of the quote and the line
-			symstore.Transaction{ID: "0000000002", Time: "2020-01-02 00:00:00", Product: "Größe", Comment: "last"}},
+			symstore.Transaction{ID: "0000000002", Time: "2020-01-02 00:00:00", Product: "Größe", Comment: "last", Guessed: true}},
 		{"other date", `0000000003,ADD,file,2020-13-44,00:00:00,"a","b","c",`,
 			symstore.Transaction{ID: "0000000003", Time: "2020-13-44 00:00:00", Product: "a", Version: "b", Comment: "c"}},
 	} {
@@ -167,7 +167,7 @@ func TestFindWhatWalkFinds(t *testing.T) {
 		if err := os.Symlink(tree(t, map[string]string{"7/far.pdb": ""}), filepath.Join(root, "far.pdb")); err != nil {
 			t.Skip(err)
 		}
-		s, err := symstore.Open(root)
+		s, err := symstore.Open(root, symstore.CodePage{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -176,7 +176,7 @@ func TestFindWhatWalkFinds(t *testing.T) {
 			t.Errorf("Transactions() = %v, %v, want none", list, err)
 		}
 		keys := 0
-		err = s.Walk(func(i symstore.Item) error {
+		err = s.Walk(symstore.Visitor{Bad: bad, File: func(i symstore.Item) error {
 			if !i.Keyed {
 				return nil
 			}
@@ -186,7 +186,7 @@ func TestFindWhatWalkFinds(t *testing.T) {
 				t.Errorf("Find(%s) = %+v, %v, want %s", i.Path, got, err, i.Place.Path)
 			}
 			return nil
-		}, bad)
+		}})
 		if err != nil || keys != 7 {
 			t.Errorf("Walk() found %d keys, %v, want 7", keys, err)
 		}
@@ -234,13 +234,13 @@ func TestWalk(t *testing.T) {
 		}
 	}
 	var got []string
-	err := s.Walk(func(i symstore.Item) error {
+	err := s.Walk(symstore.Visitor{Bad: func(err error) { t.Error(err) }, File: func(i symstore.Item) error {
 		if i.Keyed {
 			i.Path += " by key"
 		}
 		got = append(got, i.Path)
 		return nil
-	}, func(err error) { t.Error(err) })
+	}})
 	want := []string{".build-id/ab/cdef.debug", "app.pdb/1/app.pdb by key", "app.pdb/1/app.sym", "outside", "x.dll"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("Walk() = %q, %v, want %q", got, err, want)

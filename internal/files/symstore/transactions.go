@@ -2,6 +2,7 @@ package symstore
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -13,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/files/container"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -24,6 +24,8 @@ type Transaction struct {
 	Product string
 	Version string // often empty
 	Comment string
+
+	Guessed bool // its text is not Unicode, and was read as Windows-1252 because no code page was given
 }
 
 // An Entry is one file of a transaction.
@@ -33,7 +35,7 @@ type Entry struct {
 }
 
 // Transactions returns what server.txt lists, or else what history.txt lists. A store without these files has no
-// transactions. Lines that cannot be read are passed to bad.
+// transactions. Lines that cannot be read are passed to bad. The error may wrap ErrCodePage.
 func (s *Store) Transactions(bad func(error)) ([]Transaction, error) {
 	if s.admin == "" {
 		return nil, nil
@@ -62,9 +64,9 @@ func (s *Store) log(name string, bad func(error)) (list []Transaction, deleted m
 	}
 	defer f.Close()
 	deleted = map[string]bool{}
-	lines := newLines(f)
+	lines := s.newLines(f)
 	for no := 1; ; no++ {
-		line, err := lines.next()
+		line, converted, err := lines.next()
 		if err != nil {
 			if errors.Is(err, io.EOF) {
 				err = nil
@@ -74,12 +76,19 @@ func (s *Store) log(name string, bad func(error)) (list []Transaction, deleted m
 		id, rest, _ := strings.Cut(line, ",")
 		kind, rest, _ := strings.Cut(rest, ",")
 		switch {
-		case line == "":
+		case isBlank(line):
 		case isID(id) && strings.EqualFold(kind, "del"):
 			of, _, _ := strings.Cut(rest, ",")
 			deleted[strings.TrimSpace(of)] = true
 		case isID(id) && strings.EqualFold(kind, "add"):
-			list = append(list, parseAdd(id, rest))
+			t := parseAdd(id, rest)
+			if converted {
+				if err := cmp.Or(s.page.check(t.Product), s.page.check(t.Version), s.page.check(t.Comment)); err != nil {
+					return nil, nil, fmt.Errorf("%s line %d: %w", f.Name(), no, err)
+				}
+				t.Guessed = s.page == CodePage{}
+			}
+			list = append(list, t)
 		default:
 			bad(fmt.Errorf("%s line %d: found %.80q, expected a transaction", f.Name(), no, line))
 		}
@@ -103,6 +112,9 @@ func (s *Store) open(name string) (*os.File, error) {
 	}
 	return nil, err
 }
+
+// isBlank reports whether a line has only spaces, or the Ctrl-Z that the command copy appends to a text file.
+func isBlank(line string) bool { return strings.Trim(line, " \t\x1a") == "" }
 
 func isID(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
 
@@ -144,7 +156,7 @@ func cutField(s string) (field, rest string) {
 
 // Files calls visit for every file of a transaction. It returns a hash of the transaction and its files, which is
 // the same in every copy of the store and differs from that of all other transactions. Lines that cannot be read are
-// passed to bad. Errors of visit are returned as they are.
+// passed to bad. Errors of visit are returned as they are. Others may wrap ErrCodePage, or fs.ErrNotExist if the list is gone.
 func (s *Store) Files(t Transaction, visit func(Entry) error, bad func(error)) (hash string, err error) {
 	f, err := s.open(t.ID)
 	if err != nil {
@@ -153,9 +165,9 @@ func (s *Store) Files(t Transaction, visit func(Entry) error, bad func(error)) (
 	defer f.Close()
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q\n", []string{t.ID, t.Time, t.Product, t.Version, t.Comment})
-	lines := newLines(f)
+	lines := s.newLines(f)
 	for no := 1; ; no++ {
-		line, err := lines.next()
+		line, converted, err := lines.next()
 		if errors.Is(err, io.EOF) {
 			return hex.EncodeToString(sum.Sum(nil)[:16]), nil
 		}
@@ -166,10 +178,18 @@ func (s *Store) Files(t Transaction, visit func(Entry) error, bad func(error)) (
 			continue
 		}
 		fmt.Fprintln(sum, line)
+		if isBlank(line) { // but part of the hash, which clusters have stored
+			continue
+		}
 		e, ok := parseEntry(line)
 		if !ok {
 			bad(fmt.Errorf("%s line %d: found %.80q, expected name\\id and a path", f.Name(), no, line))
 			continue
+		}
+		if converted {
+			if err := s.checkName(e); err != nil {
+				return "", fmt.Errorf("%s line %d: %w", f.Name(), no, err)
+			}
 		}
 		if err := visit(e); err != nil {
 			return "", err
@@ -204,23 +224,25 @@ const maxLine = 256 << 10
 type lines struct {
 	in   *bufio.Scanner
 	name string
+	page CodePage
 }
 
-func newLines(f *os.File) lines {
-	in := bufio.NewScanner(textfile.NewReader(f))
+func (s *Store) newLines(f *os.File) lines {
+	in := textfile.NewLineScanner(f)
 	in.Buffer(nil, maxLine)
-	return lines{in, f.Name()}
+	return lines{in, f.Name(), s.page}
 }
 
-// next returns a line in UTF-8 without its end, or io.EOF.
-func (l lines) next() (string, error) {
+// next returns a line in UTF-8 without its end, or io.EOF. It also reports whether it has converted the line from the code page.
+func (l lines) next() (line string, converted bool, err error) {
 	if l.in.Scan() {
-		return container.UTF8Name(strings.TrimRight(l.in.Text(), "\r")), nil
+		line = l.page.decode(l.in.Text())
+		return line, line != l.in.Text(), nil
 	}
 	if err := l.in.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return "", fmt.Errorf("%s: the file is corrupt (a line exceeds %d bytes): restore the file or remove that line", l.name, maxLine)
+		return "", false, fmt.Errorf("%s: the file is corrupt (a line exceeds %d bytes): restore the file or remove that line", l.name, maxLine)
 	} else if err != nil {
-		return "", err
+		return "", false, err
 	}
-	return "", io.EOF
+	return "", false, io.EOF
 }

@@ -25,7 +25,7 @@ var layers = [][]string{
 	},
 	{"internal/files/embedded"},
 	{
-		"internal/api", "internal/files/sourcebundle", "internal/files/srcindex", "internal/files/symstore",
+		"internal/api", "internal/files/pool", "internal/files/sourcebundle", "internal/files/srcindex", "internal/files/symstore",
 		"internal/serve/share", "internal/store/blobstore", "internal/store/bucket/repo", "internal/validate",
 	},
 	{

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/numbering"
 	"symkeep/node/internal/packages/deletion"
 )
 
@@ -76,7 +77,11 @@ func (e *evaluator) add(p catalog.Package, protection *deletion.Decision, hasOth
 func (e *evaluator) decideAll() {
 	newestFirst := slices.Clone(e.entries)
 	slices.SortStableFunc(newestFirst, func(a, b *entry) int {
-		return cmp.Or(b.built.Compare(a.built), cmp.Compare(b.transaction, a.transaction))
+		order := cmp.Or(b.built.Compare(a.built), cmp.Compare(b.transaction, a.transaction))
+		if order == 0 && a.imported && b.imported { // reproducible builds of debs may share the date of one changelog entry
+			return numbering.Parse(b.version).Compare(numbering.Parse(a.version))
+		}
+		return order
 	})
 	builds, newer := map[line]int{}, map[build]int{}
 	for _, p := range newestFirst {

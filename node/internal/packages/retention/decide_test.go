@@ -53,6 +53,9 @@ func TestLastCountsBuilds(t *testing.T) {
 	imported := func(version, date, id string) catalog.Package {
 		return pkg(version, catalog.LabelTransactionDate, date, catalog.LabelTransaction, id)
 	}
+	deb := func(version string) catalog.Package {
+		return pkg(version, catalog.LabelTransactionDate, "2024-05-06 07:08:09", catalog.LabelFolder, "/pool")
+	}
 	for name, tt := range map[string]struct {
 		packages []catalog.Package
 		deleted  []int
@@ -64,10 +67,11 @@ func TestLastCountsBuilds(t *testing.T) {
 			imported("2011", "2011-05-17 08:30:00", "1"), imported("2012", "2012-05-17 08:30:00", "2"), pkg("2026")}, []int{0}},
 		"transactions of one second": {[]catalog.Package{
 			imported("a", "2011-05-17 08:30:00", "1"), imported("c", "2011-05-17 08:30:00", "3"), imported("b", "2011-05-17 08:30:00", "2")}, []int{0}},
+		"debs of one changelog entry": {[]catalog.Package{deb("1.2~nightly8"), deb("1.2~nightly10"), deb("1.2~nightly9")}, []int{0}},
 		"import without a date": {[]catalog.Package{pkg("import", "imported-from", "/mnt"), pkg("3"), pkg("2"), pkg("1"), pkg("old", "imported-from", "/mnt")}, []int{3}},
 		"date in the future":    {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
 	} {
-		for i, d := range decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "last=2")}}, tt.packages...) {
+		for i, d := range decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "imported=yes label=symstore-date=2024* last=2", "last=2")}}, tt.packages...) {
 			if d.delete != slices.Contains(tt.deleted, i) {
 				t.Errorf("%s: package %d: %+v, want to delete %v", name, i, d, tt.deleted)
 			}

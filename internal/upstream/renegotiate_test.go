@@ -9,9 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"symkeep/internal/auth/nodeauth/nodeauthtest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/tooltest"
 	"symkeep/internal/upstream"
@@ -21,12 +19,15 @@ import (
 // Go's server cannot renegotiate, so the test types OpenSSL's command R and then the response.
 func TestRenegotiation(t *testing.T) {
 	tooltest.Need(t, "openssl")
-	cert, key, err := nodeauthtest.Certificate("old", time.Now().Add(time.Hour))
-	pem := filepath.Join(t.TempDir(), "server.pem")
-	if err := errors.Join(err, os.WriteFile(pem, append(key, cert...), 0o600)); err != nil {
+	key := filepath.Join(t.TempDir(), "key.pem")
+	pem := filepath.Join(t.TempDir(), "cert.pem")
+	err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key, "-out", pem,
+		"-subj", "/CN=old", "-addext", "subjectAltName=IP:127.0.0.1").Run()
+	cert, readErr := os.ReadFile(pem)
+	if err := errors.Join(err, readErr); err != nil {
 		t.Fatal(err)
 	}
-	server := exec.CommandContext(t.Context(), "openssl", "s_server", "-accept", "127.0.0.1:0", "-tls1_2", "-cert", pem, "-state", "-naccept", "1")
+	server := exec.CommandContext(t.Context(), "openssl", "s_server", "-accept", "127.0.0.1:0", "-tls1_2", "-cert", pem, "-key", key, "-state", "-naccept", "1")
 	keyboard, inErr := server.StdinPipe()
 	screen, outErr := server.StdoutPipe()
 	server.Stderr = server.Stdout

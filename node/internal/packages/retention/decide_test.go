@@ -68,8 +68,8 @@ func TestLastCountsBuilds(t *testing.T) {
 		"transactions of one second": {[]catalog.Package{
 			imported("a", "2011-05-17 08:30:00", "1"), imported("c", "2011-05-17 08:30:00", "3"), imported("b", "2011-05-17 08:30:00", "2")}, []int{0}},
 		"debs of one changelog entry": {[]catalog.Package{deb("1.2~nightly8"), deb("1.2~nightly10"), deb("1.2~nightly9")}, []int{0}},
-		"import without a date": {[]catalog.Package{pkg("import", "imported-from", "/mnt"), pkg("3"), pkg("2"), pkg("1"), pkg("old", "imported-from", "/mnt")}, []int{3}},
-		"date in the future":    {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
+		"import without a date":       {[]catalog.Package{pkg("import", "imported-from", "/mnt"), pkg("3"), pkg("2"), pkg("1"), pkg("old", "imported-from", "/mnt")}, []int{3}},
+		"date in the future":          {[]catalog.Package{pkg("3"), pkg("2"), imported("1", "2099-05-17 08:30:00", "1")}, []int{2}},
 	} {
 		for i, d := range decisions(evaluator{settings: catalog.Settings{Retention: rules(t, "imported=yes label=symstore-date=2024* last=2", "last=2")}}, tt.packages...) {
 			if d.delete != slices.Contains(tt.deleted, i) {

@@ -243,7 +243,7 @@ func (n *node) notifyQueue(t *testing.T) (api.NotifyQueue, error) {
 		return api.NotifyQueue{}, err
 	}
 	defer client.Close()
-	return client.NotifyQueue(t.Context())
+	return client.NotifyQueue(t.Context(), api.DefaultQueued)
 }
 
 // A receiver is a server that notifications are sent to.

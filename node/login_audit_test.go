@@ -49,7 +49,7 @@ func TestLoginAudit(t *testing.T) {
 		} {
 			tt.logIn()
 			time.Sleep(time.Second)
-			entries, err := n.reporter.OwnAuditLog(1)
+			entries, err := n.reporter.OwnAuditLog(api.AuditQuery{Limit: 1})
 			if err != nil || len(entries) != 1 {
 				t.Fatalf("%s: audit log = %v, %v", tt.name, entries, err)
 			}

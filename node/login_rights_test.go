@@ -234,7 +234,7 @@ func TestAuditNamesRevokedToken(t *testing.T) {
 			d.send("GET", "/t/"+laptop.Secret+"/"+breakpad(1, 100).lookup(), "")
 		}
 		time.Sleep(time.Second)
-		entries, err := d.n.reporter.OwnAuditLog(10)
+		entries, err := d.n.reporter.OwnAuditLog(api.AuditQuery{Limit: 10})
 		var got []string
 		for _, e := range entries {
 			if e.Outcome == audit.Refused {

@@ -15,7 +15,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
-	"symkeep/node/internal/notifications"
 	"symkeep/raftfsm"
 )
 
@@ -227,7 +226,7 @@ func (s *notifySimulation) toggleRules() {
 
 // retryNotices first checks that whatever was given up has raised an alarm. It returns the length of the queue.
 func (s *notifySimulation) retryNotices() int {
-	queue, err := s.leader().c.NotifyQueue(s.t.Context())
+	queue, err := s.leader().c.NotifyQueue(s.t.Context(), api.DefaultQueued)
 	s.must(err)
 	for _, n := range queue.Notices {
 		for _, target := range n.GivenUp {
@@ -386,11 +385,11 @@ func TestRetryOfManyNotifications(t *testing.T) {
 		_, err := n.c.RemoveNotifyRule(t.Context(), api.RemoveNotifyRuleRequest{Name: "team"})
 		s.must(err)
 		s.setFault(chatHook, rejectsForGood)
-		for range notifications.MaxQueued + 10 {
+		for range api.DefaultQueued + 10 {
 			s.toggleAlarm("simulated")
 		}
 		time.Sleep(5 * time.Second)
-		if queue, err := n.c.NotifyQueue(t.Context()); err != nil || !queue.More || !s.hasAlarm("notify-refused") {
+		if queue, err := n.c.NotifyQueue(t.Context(), api.DefaultQueued); err != nil || !queue.More || !s.hasAlarm("notify-refused") {
 			t.Errorf("the queue has %d entries, %v, want a sign of more, and an alarm", len(queue.Notices), err)
 		}
 		s.heal()

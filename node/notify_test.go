@@ -71,7 +71,7 @@ func testNotify(t *testing.T, nodes []*testNode) {
 	nodes[0].push("notify", breakpad(7, 100))
 	var queue api.NotifyQueue
 	eventually(t, 20*time.Second, func() bool {
-		queue, err = c.NotifyQueue(ctx)
+		queue, err = c.NotifyQueue(ctx, api.DefaultQueued)
 		return err == nil && len(queue.Notices) == 1 && queue.Notices[0].State == catalog.NoticeDropped
 	}, func() string { return "the notification is not given up" })
 	if q := queue.Notices[0]; !strings.HasPrefix(q.About, "app ") || !slices.Equal(q.GivenUp, []string{"rule hook"}) || !strings.Contains(q.Error, "410 Gone") {
@@ -85,7 +85,7 @@ func testNotify(t *testing.T, nodes []*testNode) {
 		t.Errorf("retry = %+v, %v, want one", r, err)
 	}
 	eventually(t, 20*time.Second, func() bool {
-		queue, err = c.NotifyQueue(ctx)
+		queue, err = c.NotifyQueue(ctx, api.DefaultQueued)
 		return err == nil && len(queue.Notices) == 0
 	}, func() string { return "somebody is not told" })
 	if _, err := c.RemoveNotifyRule(ctx, api.RemoveNotifyRuleRequest{Name: "hook"}); err != nil {

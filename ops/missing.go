@@ -32,7 +32,7 @@ func missingCommand(env Env) *cobra.Command {
 			"  symkeep missing --json | jq -r '.missing[].key'",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if q.Limit < 0 || q.Limit > api.MaxMissing {
-				return Usage("invalid --limit %d: expected 0 to %d", q.Limit, api.MaxMissing)
+				return Usage("invalid --limit %d: expected a number up to %d, or 0 for all", q.Limit, api.MaxMissing)
 			}
 			q.Limit = cmp.Or(q.Limit, api.MaxMissing)
 			m, err := Send(cmd.Context(), &r.Servers, (*api.Client).Missing, q)
@@ -47,7 +47,7 @@ func missingCommand(env Env) *cobra.Command {
 	f.StringVar(&q.Name, "module", "", "filter by part of a file name, or by a `PATTERN` such as app*.pdb")
 	f.Var(&since, "since", "include requests from `DAY` onward, such as 2026-12-31, or 7d for the last seven days (default 31d)")
 	f.Var(&until, "until", "include requests up to and including `DAY` (default: today)")
-	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "maximum number of symbols to list; 0 means 1000")
+	f.IntVar(&q.Limit, "limit", api.DefaultMissing, "maximum number of symbols to list; 0 for all")
 	f.BoolVar(&q.Ignored, "ignored", false, "also list symbols with ignored names")
 	return GroupOr(c, missingIgnore(env))
 }
@@ -100,7 +100,7 @@ func printMissing(p Printer, m api.MissingSymbols, q api.MissingQuery) error {
 			return err
 		}
 		if rest := m.Total - len(m.Missing); rest > 0 {
-			_, err := fmt.Fprintf(w, "and %s more: use a higher --limit, or --module\n", render.Number(rest))
+			_, err := fmt.Fprintf(w, "and %s more: use --limit 0 to list all, or --module\n", render.Number(rest))
 			return err
 		}
 		return nil

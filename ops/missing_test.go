@@ -29,14 +29,14 @@ func TestMissing(t *testing.T) {
 		"app?.pdb  debug  AB1  1,234     2026-12-23  other-id in app 1.2\n" +
 		"OTHER MODULE  FILE   ID  REQUESTS  LAST        WHY\n" +
 		"-             image  cd  1         2026-12-23  never-seen\n" +
-		"and 10 more: use a higher --limit, or --module\n"
+		"and 10 more: use --limit 0 to list all, or --module\n"
 	for _, tt := range []struct {
 		args, asked  string
 		answer       api.MissingSymbols
 		want, stderr string
 	}{
 		{"", "limit=100", answer, table, "these nodes did not respond, so their requests are not included: n2\n"},
-		{"--module app* --since 7d --until 2026-12-22 --limit 0 --ignored", "ignored=true&limit=1000&name=app%2A&since=2026-12-17&until=2026-12-22", nothing, "no missing symbol matches app*\n", ""},
+		{"--module app* --since 7d --until 2026-12-22 --limit 0 --ignored", "ignored=true&limit=1000000&name=app%2A&since=2026-12-17&until=2026-12-22", nothing, "no missing symbol matches app*\n", ""},
 		{"", "limit=100", nothing, "nothing is missing: the cluster has all symbols that debuggers asked for since 2026-11-23\n", ""},
 		{"--json", "limit=100", nothing, `{"missing":null,"total":0,"days":[{"day":"2026-11-23","count":0}],"ignored":null}` + "\n", ""},
 		{"ignore", "limit=1", answer, "ignored: x*\n", ""},
@@ -58,7 +58,7 @@ func TestMissing(t *testing.T) {
 			t.Errorf("missing %s asked %s, %v\n%s%s\nwant %s\n%s%s", tt.args, asked, err, &stdout, &stderr, tt.asked, tt.want, tt.stderr)
 		}
 	}
-	for _, args := range []string{"--limit 1001", "--limit -1", "ignore --remove", "unknown"} {
+	for _, args := range []string{"--limit 1000001", "--limit -1", "ignore --remove", "unknown"} {
 		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: io.Discard, Now: time.Now})
 		root.SetArgs(append(strings.Fields("missing "+args), "--server", "http://127.0.0.1:1"))
 		if err := root.ExecuteContext(t.Context()); ops.ExitCode(err) != ops.ExitUsage {

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -219,6 +220,7 @@ func (r *remote) printTest(env Env, answer api.NotifyTestResponse) error {
 }
 
 func notifyQueue(env Env) *cobra.Command {
+	limit := api.DefaultQueued
 	var r remote
 	c := &cobra.Command{
 		Use:   "queue",
@@ -228,13 +230,17 @@ func notifyQueue(env Env) *cobra.Command {
 		Example: "  symkeep notify queue",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			queue, err := Ask(cmd.Context(), &r.Servers, (*api.Client).NotifyQueue)
+			if limit < 0 || limit > api.MaxQueued {
+				return Usage("invalid --limit %d: expected a number up to %d, or 0 for all", limit, api.MaxQueued)
+			}
+			queue, err := Send(cmd.Context(), &r.Servers, (*api.Client).NotifyQueue, cmp.Or(limit, api.MaxQueued))
 			if err != nil {
 				return err
 			}
 			return r.printQueue(env, queue)
 		},
 	}
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of waiting and of failed notifications; 0 for all")
 	r.flags(c.Flags())
 	return c
 }
@@ -256,8 +262,7 @@ func (r *remote) printQueue(env Env, queue api.NotifyQueue) error {
 		if err := render.Table(w, rows); err != nil || !queue.More {
 			return err
 		}
-		_, err := fmt.Fprintln(w, "more notifications are not shown; `symkeep notify retry` includes them")
-		return err
+		return NoteCut(w, len(queue.Notices), render.Count(queue.Total, "notification"), "--limit 0")
 	})
 }
 

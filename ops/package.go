@@ -37,8 +37,9 @@ func packageList(env Env) *cobra.Command {
 		Short: "list packages, newest first",
 		Long: "List packages, newest first. A package contains the files from one push. If you combine filters,\n" +
 			"a package must match all of them.\n\n" +
-			"Deleted packages are listed for as long as they can be restored.",
-		Example: "  symkeep package list --product app --state failed\n  symkeep package list --lost",
+			"Deleted packages are listed for as long as they can be restored. LAST USED is the day on which a\n" +
+			"debugger last downloaded a file. A file in several packages counts for the one that serves it.",
+		Example: "  symkeep package list --product app --state failed\n  symkeep package list --product app --used-since 30d\n  symkeep package list --lost",
 		Args:    Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
@@ -55,7 +56,11 @@ func packageList(env Env) *cobra.Command {
 			}
 			q.Platforms = r.json || render.Columns(env.Stdout) > 0 // scripts count the columns
 			out := Printer{env, r.json}
-			found, err := listPackages(cmd.Context(), orSeries(s.each(&r), out), out, q, limit)
+			list := firstPackages{each: orSeries(s.each(&r), out)}
+			found, err := listPackages(cmd.Context(), list.visit, out, q, limit)
+			if err == nil && list.hasMore {
+				return r.noteOmitted(cmd.Context(), env.Stderr, q, limit, &s)
+			}
 			if err != nil || found || q.Product == "" {
 				return err
 			}
@@ -90,6 +95,46 @@ func orSeries(each eachPackage, p Printer) eachPackage {
 	}
 }
 
+// firstPackages finds out whether a limit omits packages.
+type firstPackages struct {
+	each    eachPackage
+	hasMore bool
+}
+
+// visit is an eachPackage.
+func (l *firstPackages) visit(ctx context.Context, q api.PackagesQuery, limit int, f func(catalog.Package)) error {
+	if limit == 0 {
+		return l.each(ctx, q, 0, f)
+	}
+	seen := 0
+	return l.each(ctx, q, limit+1, func(p catalog.Package) {
+		seen++
+		if l.hasMore = seen > limit; !l.hasMore {
+			f(p)
+		}
+	})
+}
+
+// noteOmitted says how many packages a list has omitted.
+func (r *remote) noteOmitted(ctx context.Context, w io.Writer, q api.PackagesQuery, shown int, s *selection) error {
+	q.Limit, q.Count, q.Platforms = 1, true, false
+	page, _ := r.packagesPage(ctx, q) // an error only costs the number
+	hasTotal := page.Total != nil && *page.Total > shown && !s.lost && q.Before == ""
+	total := "more than " + render.Number(shown)
+	switch {
+	case hasTotal && page.TotalIsPartial:
+		total = "at least " + render.Number(*page.Total)
+	case hasTotal:
+		total = render.Number(*page.Total)
+	}
+	return NoteCut(w, shown, total+" packages", "--limit 0")
+}
+
+// NoteCut says that a list is incomplete. all describes the whole list, and flag is how to get it.
+func NoteCut(w io.Writer, shown int, all, flag string) error {
+	return render.Wrap(w, "note: ", fmt.Sprintf("showing %s of %s; use %s to list all", render.Number(shown), all, flag))
+}
+
 // noteUnknownProduct tells the user if a product does not exist, and which one they may have meant.
 func (r *remote) noteUnknownProduct(ctx context.Context, w io.Writer, product string) error {
 	page, _ := Send(ctx, &r.Servers, (*api.Client).Packages, api.PackagesQuery{Product: product, Limit: 1}) // an error only costs the note
@@ -110,7 +155,7 @@ func platforms(p catalog.Package) string {
 // listPackages prints JSON as it comes, so that a long list needs no memory.
 func listPackages(ctx context.Context, each eachPackage, p Printer, q api.PackagesQuery, limit int) (found bool, err error) {
 	w, now := p.Env.Stdout, time.Now()
-	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "PLATFORM", "BRANCH", "FILES", "SIZE", "ERRORS", "WARNINGS", "PUSHED", "PUSHED BY", "BUILT", "PINNED", "DELETED"}}
+	rows := [][]string{{"PACKAGE", "STATE", "PRODUCT", "VERSION", "PLATFORM", "BRANCH", "FILES", "SIZE", "ERRORS", "WARNINGS", "PUSHED", "PUSHED BY", "BUILT", "PINNED", "DELETED", "LAST USED"}}
 	var broken error
 	err = each(ctx, q, limit, func(pkg catalog.Package) {
 		found = true
@@ -132,12 +177,12 @@ func listPackages(ctx context.Context, each eachPackage, p Printer, q api.Packag
 			pinned = "pinned"
 		}
 		rows = append(rows, []string{render.PackageID(w, pkg.ID), render.State(pkg.State), pkg.Product, pkg.Version, platforms(pkg), branch, strconv.Itoa(pkg.Files),
-			render.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned, deleted})
+			render.Size(pkg.Bytes), strconv.Itoa(pkg.Errors), strconv.Itoa(pkg.Warnings), render.When(w, pkg.OpenedAt, now), shortOrigin(pkg.Origin), built, pinned, deleted, render.Day(pkg.UsedAt)})
 	})
 	if err = cmp.Or(err, broken); err != nil || p.JSON {
 		return found, err
 	}
-	return found, render.Table(w, withoutEmptyColumns(rows, "PLATFORM", "BRANCH", "PUSHED BY", "BUILT", "PINNED", "DELETED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
+	return found, render.Table(w, withoutEmptyColumns(rows, "PLATFORM", "BRANCH", "PUSHED BY", "BUILT", "PINNED", "DELETED", "LAST USED"), "PUSHED BY", "FILES", "WARNINGS", "ERRORS", "SIZE", "BUILT", "BRANCH")
 }
 
 // withoutEmptyColumns removes those of the named columns that have only their title.
@@ -229,6 +274,7 @@ type shown struct {
 	BuiltAt     string            `json:"built_at,omitempty"`
 	Origin      *catalog.Origin   `json:"origin,omitempty"` // who pushed it
 
+	UsedAt     string            `json:"used_at,omitempty"`
 	DeletedAt  string            `json:"deleted_at,omitempty"`
 	Protection *api.Protection   `json:"protection,omitempty"`
 	FixedBy    catalog.PackageID `json:"fixed_by,omitempty"`
@@ -267,7 +313,7 @@ func newShown(st api.PackageStatus) shown {
 		Product: st.Product, Version: st.Version, Labels: st.Labels, Comment: st.Comment, Bytes: st.Bytes, Reason: st.Reason,
 		Checked: st.Checked, Errors: st.Errors, Warnings: st.Warnings, OpenedAt: rfc3339(st.OpenedAt),
 		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Origin: st.Origin,
-		DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.Failure.FixedBy, Platforms: st.Platforms,
+		UsedAt: rfc3339(st.UsedAt), DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.Failure.FixedBy, Platforms: st.Platforms,
 	}
 	d.Findings = append(d.Findings, st.Findings...)
 	return d
@@ -284,7 +330,7 @@ func rfc3339(t time.Time) string {
 func (d shown) writeHead(w io.Writer) error {
 	rows := [][]string{
 		{"package", string(d.Package)}, {"product", d.Product}, {"version", d.Version}, {"state", render.State(d.State)},
-		{"platform", strings.Join(d.Platforms, ", ")}, {"built", d.BuiltAt}, {"pushed", d.OpenedAt}, {"deleted", d.DeletedAt},
+		{"platform", strings.Join(d.Platforms, ", ")}, {"built", d.BuiltAt}, {"pushed", d.OpenedAt}, {"last used", d.UsedAt}, {"deleted", d.DeletedAt},
 		{"comment", d.Comment}, {"reason", d.Reason}, {"pin", d.Pin}, {"fixed by", string(d.FixedBy)},
 	}
 	if own := catalog.PolicyOf(d.Policy).String(); own != catalog.PolicyOf(d.Judged).String() { // the report has the applied policy

@@ -208,20 +208,20 @@ func retentionPreview(env Env) *cobra.Command {
 		Example: "  symkeep retention preview\n  symkeep retention preview \"branch=feature/* days=30\" --limit 1000",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if limit < 1 || limit > api.MaxRetentionPreview {
-				return Usage("invalid --limit %d: expected 1 to %d", limit, api.MaxRetentionPreview)
+			if limit < 0 || limit > api.MaxRetentionPreview {
+				return Usage("invalid --limit %d: expected a number up to %d, or 0 for all", limit, api.MaxRetentionPreview)
 			}
 			req, err := f.request(cmd, args)
 			if err != nil {
 				return err
 			}
-			req.Limit = limit
+			req.Limit = cmp.Or(limit, api.MaxRetentionPreview)
 			return showPreview(cmd.Context(), env, &r, req)
 		},
 	}
 	r.flags(c.Flags())
 	f.add(c)
-	c.Flags().IntVar(&limit, "limit", limit, "maximum number of packages to list")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of packages to list; 0 for all")
 	return c
 }
 
@@ -279,5 +279,8 @@ func writePreview(w io.Writer, v api.RetentionPreview) error {
 		}
 		rows = append(rows, []string{render.PackageID(w, d.Package), d.Product, d.Version, d.Branch, what, d.Why})
 	}
-	return render.Table(w, rows)
+	if err := render.Table(w, rows); err != nil || len(v.Listed) == v.Packages {
+		return err
+	}
+	return NoteCut(w, len(v.Listed), render.Count(v.Packages, "package"), "`symkeep retention preview --limit 0`")
 }

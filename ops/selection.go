@@ -27,8 +27,10 @@ type selection struct {
 	state, by                 string
 	since, until, olderThan   string
 	builtBefore, deletedSince string
+	usedSince, unusedSince    string
+	contains                  string
 	largerThan                SizeFlag
-	lost                      bool
+	lost, pinned              bool
 }
 
 func (s *selection) flags(f *pflag.FlagSet) {
@@ -43,6 +45,10 @@ func (s *selection) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.olderThan, "older-than", "", "select packages pushed more than `AGE` ago, such as 90d, 26w, 6mo or 1y, or before a date")
 	f.StringVar(&s.builtBefore, "built-before", "", "select packages built before `TIME`, using the original date for imported packages and the push date for others")
 	f.StringVar(&s.deletedSince, "deleted-since", "", "select packages deleted since `TIME`, regardless of when they were pushed")
+	f.StringVar(&s.usedSince, "used-since", "", "select packages from which a debugger has downloaded a file since `TIME`")
+	f.StringVar(&s.unusedSince, "unused-since", "", "select packages that were pushed before `TIME` and have not been used since")
+	f.StringVar(&s.contains, "contains", "", "select packages that contain a file with this key, `ID` or SHA-256")
+	f.BoolVar(&s.pinned, "pinned", false, "select pinned packages, including the members of pinned releases")
 	f.Var(&s.largerThan, "larger-than", "select packages larger than `SIZE`, such as 500MiB")
 	f.BoolVar(&s.lost, "lost", false, "select packages with files that are missing from all running nodes; this checks every package and can be slow")
 }
@@ -77,7 +83,7 @@ func typed(f *pflag.FlagSet) (filter string, err error) {
 }
 
 func (s *selection) query() (api.PackagesQuery, error) {
-	q := api.PackagesQuery{Product: s.product, Version: s.version, By: s.by}
+	q := api.PackagesQuery{Product: s.product, Version: s.version, By: s.by, Contains: s.contains, Pinned: s.pinned}
 	flags := s.labels
 	if s.branch != "" {
 		flags = append(slices.Clone(flags), catalog.LabelBranch+"="+s.branch)
@@ -114,6 +120,14 @@ func (s *selection) period(q *api.PackagesQuery, now time.Time) error {
 		if q.DeletedSince, _, err = api.ParsePeriod(s.deletedSince, now); err != nil {
 			return Usage("--deleted-since: %w", err)
 		}
+	}
+	if s.usedSince != "" {
+		if q.UsedSince, _, err = api.ParsePeriod(s.usedSince, now); err != nil {
+			return Usage("--used-since: %w", err)
+		}
+	}
+	if q.UnusedSince, err = pastTime("--unused-since", s.unusedSince, now); err != nil {
+		return err
 	}
 	if q.BuiltBefore, err = pastTime("--built-before", s.builtBefore, now); err != nil || s.olderThan == "" {
 		return err
@@ -178,6 +192,8 @@ func (s *selection) targetsBuilds() bool {
 
 var errNoBuiltBefore = errors.New("the server is too old to support --built-before: upgrade it")
 
+var errIgnoredFilter = errors.New("the server is too old to support --contains, --pinned, --used-since and --unused-since: upgrade it")
+
 // Labels reads the values of --label flags, KEY=VALUE each. Errors are of usage.
 func Labels(flags []string) (map[string]string, error) {
 	m := map[string]string{}
@@ -223,6 +239,9 @@ func (s *selection) plan(ctx context.Context, r *remote, change api.Change) (api
 	if err == nil && !plan.BuiltBefore.Equal(q.BuiltBefore) {
 		return api.PackagesPlan{}, errNoBuiltBefore
 	}
+	if err == nil && q.HasNewFilters() && !plan.KnowsFilters {
+		return api.PackagesPlan{}, errIgnoredFilter
+	}
 	return plan, err
 }
 
@@ -251,10 +270,7 @@ func (s *Servers) EachPackage(ctx context.Context, q api.PackagesQuery) iter.Seq
 	q.Limit = cmp.Or(q.Limit, pageSize)
 	return func(yield func(catalog.Package, error) bool) {
 		for { // a page may be empty and not the last one
-			page, err := Send(ctx, s, (*api.Client).Packages, q)
-			if err == nil && !page.DeletedSince.Equal(q.DeletedSince) {
-				err = errors.New("the server is too old to support --deleted-since: upgrade it")
-			}
+			page, err := s.packagesPage(ctx, q)
 			if err != nil {
 				yield(catalog.Package{}, err)
 				return
@@ -270,4 +286,17 @@ func (s *Servers) EachPackage(ctx context.Context, q api.PackagesQuery) iter.Seq
 			q.Before = catalog.PackageID(page.Next)
 		}
 	}
+}
+
+// packagesPage returns a page of packages, unless the server has ignored a filter.
+func (s *Servers) packagesPage(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error) {
+	page, err := Send(ctx, s, (*api.Client).Packages, q)
+	switch {
+	case err != nil:
+	case !page.DeletedSince.Equal(q.DeletedSince):
+		err = errors.New("the server is too old to support --deleted-since: upgrade it")
+	case q.HasNewFilters() && !page.KnowsFilters:
+		err = errIgnoredFilter
+	}
+	return page, err
 }

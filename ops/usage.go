@@ -1,9 +1,11 @@
 package ops
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -31,21 +33,21 @@ func usageCommand(env Env) *cobra.Command {
 			if by != "product" && by != "branch" && by != "month" {
 				return Usage("invalid --per %q: expected product, branch or month", by)
 			}
-			if limit < 1 {
-				return Usage("invalid --limit %d: expected at least 1", limit)
+			if limit < 0 {
+				return Usage("invalid --limit %d: expected a positive number, or 0 for all", limit)
 			}
 			u, err := Ask(cmd.Context(), &r.Servers, (*api.Client).Usage)
 			if err != nil {
 				return err
 			}
 			return Printer{env, r.json}.Print(u, func(w io.Writer) error {
-				return errors.Join(writeUsage(w, u, by, limit), writeUsageAge(w, u), writeDisks(w, u, env.Now()))
+				return errors.Join(writeUsage(w, u, by, cmp.Or(limit, math.MaxInt)), writeUsageAge(w, u), writeDisks(w, u, env.Now()))
 			})
 		},
 	}
 	r.flags(c.Flags())
 	c.Flags().StringVar(&by, "per", by, "break down usage by `PART`: product, branch or month")
-	c.Flags().IntVar(&limit, "limit", limit, "maximum number of rows")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of rows; 0 for all")
 	return c
 }
 
@@ -80,7 +82,7 @@ func writeUsage(w io.Writer, u api.Usage, by string, limit int) error {
 		return err
 	}
 	if rest := len(parts) - limit; rest > 0 {
-		fmt.Fprintf(w, "and %s more: use a higher --limit\n", render.Number(rest))
+		fmt.Fprintf(w, "and %s more: use --limit 0 to list all\n", render.Number(rest))
 	}
 	_ = render.Linef(w, "\npushed %s; deduplication saves %s, and compression saves %s",
 		render.Size(u.Pushed), render.Size(u.Pushed-u.Unique), render.Size(max(u.Unique-u.Stored, 0)))

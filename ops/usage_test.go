@@ -39,11 +39,11 @@ disk of n3: 25% used, 3.0 GiB free
 no response from n4
 `
 	for _, tt := range []struct{ args, want string }{
-		{"--limit 1", "PRODUCT  PACKAGES  STORED   ORIGINAL SIZE\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: use a higher --limit\n" + rest},
+		{"--limit 1", "PRODUCT  PACKAGES  STORED   ORIGINAL SIZE\napp?     1,200     1.0 GiB  9.0 GiB\nand 1 more: use --limit 0 to list all\n" + rest},
 		{"--per branch", "PRODUCT  BRANCH  PACKAGES  STORED   ORIGINAL SIZE\napp      main    7         1.0 GiB  8.0 GiB\n" + rest},
 		{"--per month", "MONTH    PACKAGES  STORED   ORIGINAL SIZE\n2026-12  3         1.0 MiB  1.0 GiB\n" + rest},
 		{"--per year", ""},
-		{"--limit 0", ""},
+		{"--limit -1", ""},
 	} {
 		c := agenttest.New(t, 1)
 		c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {

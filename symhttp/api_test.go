@@ -77,9 +77,9 @@ func TestCalls(t *testing.T) {
 		{"statistics", func() (any, error) { return c.Statistics(ctx) }},
 		{"copies", func() (any, error) { return c.Copies(ctx) }},
 		{"connect", func() (any, error) { return c.ClientSettings(ctx) }},
-		{"search a&b 7", func() (any, error) { return c.SearchFiles(ctx, "a&b", 7) }},
+		{"search a&b 7", func() (any, error) { return c.SearchFiles(ctx, api.SearchQuery{Text: "a&b", Limit: 7}) }},
 		{"usage", func() (any, error) { return c.Usage(ctx) }},
-		{"modules a&b 20", func() (any, error) { return c.ModuleNames(ctx, "a&b", 0) }},
+		{"modules a&b 20", func() (any, error) { return c.ModuleNames(ctx, api.SearchQuery{Text: "a&b"}) }},
 		{"module a/b%2F ü+.pdb " + string(packageID) + " 7", func() (any, error) {
 			return c.Module(ctx, api.ModuleQuery{Name: "a/b%2F ü+.pdb", Before: packageID, Limit: 7})
 		}},
@@ -114,7 +114,7 @@ func TestCalls(t *testing.T) {
 		{"retention", func() (any, error) { return c.Retention(ctx) }},
 		{`set retention ["days=9"]`, func() (any, error) { return c.SetRetention(ctx, api.RetentionRequest{Rules: &[]string{"days=9"}}) }},
 		{"preview 5", func() (any, error) { return c.PreviewRetention(ctx, api.RetentionRequest{Limit: 5}) }},
-		{"audit 7", func() (any, error) { return c.Audit(ctx, 7) }},
+		{"audit 7", func() (any, error) { return c.Audit(ctx, api.AuditQuery{Limit: 7}) }},
 		{"clear n2 bit-rot", func() (any, error) {
 			return nil, c.ClearAlarms(ctx, api.AlarmRequest{Node: "n2", Code: catalog.AlarmBitRot})
 		}},
@@ -155,7 +155,7 @@ func TestCalls(t *testing.T) {
 		{"remove notify rule app", func() (any, error) {
 			return c.RemoveNotifyRule(ctx, api.RemoveNotifyRuleRequest{Name: "app"})
 		}},
-		{"notify queue", func() (any, error) { return c.NotifyQueue(ctx) }},
+		{"notify queue 7", func() (any, error) { return c.NotifyQueue(ctx, 7) }},
 		{"retry notices [7]", func() (any, error) {
 			return c.RetryNotices(ctx, api.NotifyRetryRequest{IDs: []uint64{7}})
 		}},

@@ -176,3 +176,14 @@ func requestID(rc *fasthttp.RequestCtx) string {
 	id := rc.Request.Header.Peek("X-Request-Id")
 	return string(bytes.ToValidUTF8(id[:min(len(id), maxRequestID)], nil))
 }
+
+// AuditQuery reads the parameters of a request for a page of the audit log.
+func (rq *Request) AuditQuery() (q api.AuditQuery, err error) {
+	if text := rq.Query("before"); text != "" {
+		if q.Before, err = time.Parse(time.RFC3339Nano, text); err != nil {
+			return q, Refuse(http.StatusBadRequest, "before %q: expected a time such as 2026-05-17T08:30:00Z", Clip(text))
+		}
+	}
+	q.Limit, err = rq.Number("limit", 100, 1, api.MaxAudit)
+	return q, err
+}

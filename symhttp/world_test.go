@@ -429,12 +429,12 @@ func (w *world) Statistics(context.Context) (api.Statistics, error) {
 
 func (w *world) Usage(context.Context) (api.Usage, error) { return api.Usage{}, w.called("usage") }
 
-func (w *world) ListModules(_ context.Context, prefix string, limit int) (api.ModuleNames, error) {
-	return api.ModuleNames{}, w.called("modules %s %d", prefix, limit)
+func (w *world) ListModules(_ context.Context, q api.SearchQuery) (api.ModuleNames, error) {
+	return api.ModuleNames{}, w.called("modules %s %d", q.Text, q.Limit)
 }
 
-func (w *world) SearchFiles(_ context.Context, text string, limit int) (api.FileMatches, error) {
-	return api.FileMatches{}, w.called("search %s %d", text, limit)
+func (w *world) SearchFiles(_ context.Context, q api.SearchQuery) (api.FileMatches, error) {
+	return api.FileMatches{}, w.called("search %s %d", q.Text, q.Limit)
 }
 
 func (w *world) ShowModule(_ context.Context, q api.ModuleQuery) (api.ModulePage, error) {
@@ -547,12 +547,12 @@ func (w *world) PreviewRetention(_ context.Context, r api.RetentionRequest) (api
 	return api.RetentionPreview{Delete: r.Limit}, w.called("preview %d", r.Limit)
 }
 
-func (w *world) AuditLog(_ context.Context, limit int) (api.AuditPage, error) {
-	return api.AuditPage{Entries: []audit.Entry{}}, w.called("audit %d", limit)
+func (w *world) AuditLog(_ context.Context, q api.AuditQuery) (api.AuditPage, error) {
+	return api.AuditPage{Entries: []audit.Entry{}}, w.called("audit %d", q.Limit)
 }
 
-func (w *world) OwnAuditLog(limit int) ([]audit.Entry, error) {
-	return []audit.Entry{}, w.called("own audit %d", limit)
+func (w *world) OwnAuditLog(q api.AuditQuery) ([]audit.Entry, error) {
+	return []audit.Entry{}, w.called("own audit %d", q.Limit)
 }
 
 func (w *world) ClearAlarms(_ context.Context, r api.AlarmRequest) error {
@@ -635,8 +635,8 @@ func (w *world) RemoveNotifyRule(_ context.Context, r api.RemoveNotifyRuleReques
 	return api.NotifyRules{}, w.called("remove notify rule %s", r.Name)
 }
 
-func (w *world) NotifyQueue(context.Context) (api.NotifyQueue, error) {
-	return api.NotifyQueue{}, w.called("notify queue")
+func (w *world) NotifyQueue(_ context.Context, limit int) (api.NotifyQueue, error) {
+	return api.NotifyQueue{}, w.called("notify queue %d", limit)
 }
 
 func (w *world) RetryNotices(_ context.Context, r api.NotifyRetryRequest) (api.NotifyRetryResponse, error) {

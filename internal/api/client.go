@@ -130,12 +130,13 @@ func (c *Client) Files(ctx context.Context, id catalog.PackageID, after int) (Fi
 // Packages lists packages, newest first.
 func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, error) {
 	v := url.Values{}
-	for name, s := range map[string]string{"product": q.Product, "version": q.Version, "state": string(q.State), "by": q.By, "search": q.Search, "before": string(q.Before)} {
+	for name, s := range map[string]string{"product": q.Product, "version": q.Version, "state": string(q.State), "by": q.By, "search": q.Search, "before": string(q.Before), "contains": q.Contains} {
 		if s != "" {
 			v.Set(name, s)
 		}
 	}
-	for name, t := range map[string]time.Time{"since": q.Since, "until": q.Until, "built_before": q.BuiltBefore, "deleted_since": q.DeletedSince} {
+	for name, t := range map[string]time.Time{"since": q.Since, "until": q.Until, "built_before": q.BuiltBefore, "deleted_since": q.DeletedSince,
+		"used_since": q.UsedSince, "unused_since": q.UnusedSince} {
 		if !t.IsZero() {
 			v.Set(name, t.UTC().Format(time.RFC3339Nano))
 		}
@@ -143,11 +144,10 @@ func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, e
 	for k, s := range q.Labels {
 		v.Add("label", k+"="+s)
 	}
-	if q.Failure {
-		v.Set("failure", "true")
-	}
-	if q.Platforms {
-		v.Set("platforms", "true")
+	for name, isSet := range map[string]bool{"failure": q.Failure, "platforms": q.Platforms, "pinned": q.Pinned, "count": q.Count} {
+		if isSet {
+			v.Set(name, "true")
+		}
 	}
 	if q.LargerThan > 0 {
 		v.Set("larger_than", strconv.FormatInt(q.LargerThan, 10))
@@ -161,6 +161,12 @@ func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, e
 // Delete hides a package; its keys stop being served on every node.
 func (c *Client) Delete(ctx context.Context, id catalog.PackageID, r DeleteRequest) error {
 	_, err := c.call(ctx, "POST", packagePath(id, "/delete"), r, nil)
+	return err
+}
+
+// Discard ends an unfinished push, so that its version no longer waits for it.
+func (c *Client) Discard(ctx context.Context, id catalog.PackageID, r DiscardRequest) error {
+	_, err := c.call(ctx, "POST", packagePath(id, "/discard"), r, nil)
 	return err
 }
 

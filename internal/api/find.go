@@ -16,6 +16,10 @@ type FindQuery struct {
 	// Name is that of the file which is meant, for keys that do not say it: other ids
 	// of the name are the nearest misses.
 	Name string `json:"name,omitempty"`
+	// Brief omits the releases from the answer, which is faster.
+	Brief bool `json:"brief,omitempty"`
+	// Local describes the file that the key was read from, so that the node can compare it with the pushed ones.
+	Local LocalFile `json:"local,omitzero"`
 }
 
 // FindRequest is POST /api/v1/find, which changes nothing: many keys in one request,
@@ -60,8 +64,11 @@ const (
 // FindResponse answers a FindQuery: who has a key, or why nobody does.
 type FindResponse struct {
 	Query string      `json:"query"`
-	Keys  []string    `json:"keys"` // lookup paths the query can mean
-	Found []FoundFile `json:"found"`
+	Keys  []string    `json:"keys"`  // lookup paths the query can mean
+	Found []FoundFile `json:"found"` // the served file, a few others, and then those of the releases in In
+
+	In   *Occurrences    `json:"contained_in,omitempty"` // missing if no good package has the key
+	Code *CodeComparison `json:"code,omitempty"`         // set if the query has a local binary, and a package has its key
 
 	Answer  Answer        `json:"answer,omitempty"`
 	Text    string        `json:"text,omitempty"` // the answer as a sentence

@@ -12,7 +12,7 @@ import (
 // Limits of a MissingQuery.
 const (
 	DefaultMissing = 100
-	MaxMissing     = 1000
+	MaxMissing     = 1_000_000 // more than the nodes remember
 )
 
 // A MissingQuery is the query of GET /api/v1/missing?name=&since=&until=&limit=&ignored=.

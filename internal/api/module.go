@@ -27,6 +27,8 @@ type ModuleBuild struct {
 	OpenedAt time.Time         `json:"opened_at"`
 	BuiltAt  time.Time         `json:"built_at,omitzero"` // as in catalog.Package
 	Also     []PackageName     `json:"also,omitempty"`    // the three oldest other good packages with this file
+
+	In *Occurrences `json:"contained_in,omitempty"` // missing if no good package has this file
 }
 
 // A PackageName names a package for people.
@@ -55,27 +57,46 @@ func (c *Client) Module(ctx context.Context, q ModuleQuery) (ModulePage, error) 
 	return get[ModulePage](ctx, c, "/api/v1/modules/"+url.PathEscape(q.Name)+"?"+v.Encode())
 }
 
+// A SearchQuery selects a page of the results for a text.
+type SearchQuery struct {
+	Text   string
+	Offset int // results to skip
+	Limit  int // 0 means 20; at most 500
+}
+
+func (q SearchQuery) encode(textParam string) string {
+	v := url.Values{textParam: {q.Text}}
+	if q.Offset > 0 {
+		v.Set("offset", strconv.Itoa(q.Offset))
+	}
+	if q.Limit > 0 {
+		v.Set("limit", strconv.Itoa(q.Limit))
+	}
+	return v.Encode()
+}
+
 // ModuleNames answers GET /api/v1/modules. It has the names of files that begin with a prefix, in lower case.
 type ModuleNames struct {
 	Names []string `json:"names"`
+	Next  int      `json:"next,omitempty"` // offset of the next page
 }
 
-// ModuleNames returns the names of files that begin with prefix, at most limit. A limit of 0 means 20.
-func (c *Client) ModuleNames(ctx context.Context, prefix string, limit int) (ModuleNames, error) {
-	v := url.Values{"prefix": {prefix}}
-	if limit > 0 {
-		v.Set("limit", strconv.Itoa(limit))
-	}
-	return get[ModuleNames](ctx, c, "/api/v1/modules?"+v.Encode())
+// ModuleNames returns the names of files that begin with a text.
+func (c *Client) ModuleNames(ctx context.Context, q SearchQuery) (ModuleNames, error) {
+	return get[ModuleNames](ctx, c, "/api/v1/modules?"+q.encode("prefix"))
 }
 
 // FileMatches answers GET /api/v1/files. It has the files that match the text of a search, in any case.
 type FileMatches struct {
 	Names  []string      `json:"names"`  // names that contain the text, as in ModuleNames
 	Builds []ModuleBuild `json:"builds"` // files whose id begins with the text, if it has at least 4 hex digits
+
+	// The offsets at which these lists continue.
+	NextNames  int `json:"next_names,omitempty"`
+	NextBuilds int `json:"next_builds,omitempty"`
 }
 
-// SearchFiles searches for names and ids of files, and returns at most limit of each.
-func (c *Client) SearchFiles(ctx context.Context, text string, limit int) (FileMatches, error) {
-	return get[FileMatches](ctx, c, "/api/v1/files?"+url.Values{"search": {text}, "limit": {strconv.Itoa(limit)}}.Encode())
+// SearchFiles searches for names and ids of files. The offset and the limit apply to each of the two lists.
+func (c *Client) SearchFiles(ctx context.Context, q SearchQuery) (FileMatches, error) {
+	return get[FileMatches](ctx, c, "/api/v1/files?"+q.encode("search"))
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -40,9 +41,16 @@ func (c *Client) RemoveNotifyRule(ctx context.Context, r RemoveNotifyRuleRequest
 
 // NotifyQueue answers GET /api/v1/cluster/notify/queue.
 type NotifyQueue struct {
-	Notices []QueuedNotice `json:"notices"`        // pending notices, oldest first, then dropped ones, newest first; at most 100 of each
-	More    bool           `json:"more,omitempty"` // some notices are omitted
+	Notices []QueuedNotice `json:"notices"`        // pending notices, oldest first, then dropped ones, newest first; at most limit of each
+	More    bool           `json:"more,omitempty"` // some notices are omitted; a higher limit lists them
+	Total   int            `json:"total"`          // including the omitted ones
 }
+
+// Limits of the notices of each state in a NotifyQueue.
+const (
+	DefaultQueued = 100
+	MaxQueued     = 1_000_000
+)
 
 // A QueuedNotice is a notification that at least one recipient did not get.
 type QueuedNotice struct {
@@ -57,9 +65,9 @@ type QueuedNotice struct {
 	GivenUp  []string            `json:"given_up,omitempty"`
 }
 
-// NotifyQueue returns the notifications that at least one recipient did not get.
-func (c *Client) NotifyQueue(ctx context.Context) (NotifyQueue, error) {
-	return get[NotifyQueue](ctx, c, "/api/v1/cluster/notify/queue")
+// NotifyQueue returns the notifications that at least one recipient did not get, at most limit of each state.
+func (c *Client) NotifyQueue(ctx context.Context, limit int) (NotifyQueue, error) {
+	return get[NotifyQueue](ctx, c, "/api/v1/cluster/notify/queue?limit="+strconv.Itoa(limit))
 }
 
 // NotifyRetryRequest is the body of POST /api/v1/cluster/notify/retry.

@@ -136,6 +136,7 @@ type QueueProgress struct {
 type FilesPage struct {
 	Files []catalog.File `json:"files"`
 	Next  int            `json:"next,omitempty"` // the after of the next page; 0 at the end
+	Total int            `json:"total"`          // files in the package
 }
 
 // PackagesPage is GET /api/v1/packages, newest first.
@@ -143,8 +144,16 @@ type PackagesPage struct {
 	Packages []catalog.Package `json:"packages"`
 	Next     string            `json:"next,omitempty"` // the before of the next page
 
+	// Total counts the matching packages on all pages. If that takes a search, it is missing unless the query has count=true.
+	Total *int `json:"total,omitempty"`
+	// TotalIsPartial means that the search was stopped, so that more packages may match.
+	TotalIsPartial bool `json:"total_is_partial,omitempty"`
+
 	// DeletedSince repeats this filter of the query, so that a client notices if an older server ignores it.
 	DeletedSince time.Time `json:"deleted_since,omitzero"`
+
+	// KnowsFilters is set if the query HasNewFilters.
+	KnowsFilters bool `json:"knows_filters,omitempty"`
 
 	// ClosestProduct is set if the product in the query does not exist, and names the most similar one that does.
 	ClosestProduct string `json:"closest_product,omitempty"`
@@ -167,6 +176,12 @@ type PackagesQuery struct {
 
 	DeletedSince time.Time `json:"deleted_since,omitzero"` // deleted then or later
 
+	UsedSince   time.Time `json:"used_since,omitzero"`   // a debugger downloaded one of its files then or later
+	UnusedSince time.Time `json:"unused_since,omitzero"` // pushed before then, and certainly not used since
+
+	Contains string `json:"contains,omitempty"` // has a file with this key, ID or SHA-256
+	Pinned   bool   `json:"pinned,omitempty"`   // pinned by a user, by its tag, or with its release
+
 	// Search has words that all must match, in any case. A word matches if it is part of the product, version, branch or tag, or
 	// the beginning of the id or of another label.
 	Search string `json:"search,omitempty"`
@@ -176,6 +191,9 @@ type PackagesQuery struct {
 
 	// Failure requests catalog.Package.Failure.
 	Failure bool `json:"-"`
+
+	// Count requests PackagesPage.Total.
+	Count bool `json:"-"`
 }
 
 // Narrows reports whether the query leaves out packages because of what they are. Patterns that any text matches do not.
@@ -186,7 +204,12 @@ func (q PackagesQuery) Narrows() bool {
 		}
 	}
 	return len(q.Labels) > 0 || q.State != "" || !q.Since.IsZero() || !q.Until.IsZero() || !q.BuiltBefore.IsZero() || q.LargerThan > 0 ||
-		strings.TrimSpace(q.Search) != "" || !q.DeletedSince.IsZero()
+		strings.TrimSpace(q.Search) != "" || !q.DeletedSince.IsZero() || q.HasNewFilters()
+}
+
+// HasNewFilters reports whether the query has a filter that the previous release ignores. Then check KnowsFilters in the response.
+func (q PackagesQuery) HasNewFilters() bool {
+	return !q.UsedSince.IsZero() || !q.UnusedSince.IsZero() || q.Contains != "" || q.Pinned
 }
 
 // DeleteRequest is POST /api/v1/packages/ID/delete.
@@ -197,6 +220,12 @@ type DeleteRequest struct {
 	// UnlessProtected makes a deletion or purge fail with a conflict if the package is protected in any way. Set it for packages that
 	// a filter has selected, because one may have been pinned since.
 	UnlessProtected bool `json:"unless_protected,omitempty"`
+}
+
+// DiscardRequest is POST /api/v1/packages/ID/discard.
+type DiscardRequest struct {
+	By     string `json:"by,omitempty"`
+	Reason string `json:"reason,omitempty"`
 }
 
 // KeyPaths returns every lookup path of keys, in order. A name that has keys in two spellings is

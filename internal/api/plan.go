@@ -48,7 +48,7 @@ func (c Change) Affects(p catalog.Package) bool {
 const (
 	MaxPlanned    = 100_000 // packages in one plan
 	MaxPlannedIDs = 30_000  // ids in a PlanRequest
-	PlannedListed = 20      // packages that a plan lists with their data
+	PlannedListed = 20      // packages that a plan lists with their data by default
 )
 
 // PlanRequest is the body of POST /api/v1/packages/plan. It selects packages by their ids, or by a query if
@@ -57,6 +57,7 @@ type PlanRequest struct {
 	Change   Change              `json:"change"`
 	Query    PackagesQuery       `json:"query,omitzero"` // its limit bounds the packages in the plan; 0 means MaxPlanned
 	Packages []catalog.PackageID `json:"packages,omitempty"`
+	Listed   int                 `json:"listed,omitempty"` // bounds the lists with details in the plan; 0 means PlannedListed
 }
 
 // ByID reports whether the user has chosen each package, so that a deletion skips only those with their own pin.
@@ -77,6 +78,8 @@ func (r PlanRequest) Validate() error {
 		return fmt.Errorf("this would select every package; specify package IDs or a filter, such as a product: %w", catalog.ErrInvalid)
 	case len(r.Packages) > MaxPlannedIDs:
 		return fmt.Errorf("too many package IDs (%d); the limit is %d: %w", len(r.Packages), MaxPlannedIDs, catalog.ErrInvalid)
+	case r.Listed < 0:
+		return fmt.Errorf("listed %d: expected a number of packages: %w", r.Listed, catalog.ErrInvalid)
 	case r.Query.Limit < 0 || r.Query.Limit > MaxPlanned:
 		return fmt.Errorf("limit %d: expected at most %d packages: %w", r.Query.Limit, MaxPlanned, catalog.ErrInvalid)
 	}
@@ -86,10 +89,10 @@ func (r PlanRequest) Validate() error {
 // A PackagesPlan describes the effect of a change. It only counts packages that would change.
 type PackagesPlan struct {
 	Packages  []catalog.PackageID `json:"packages"` // packages that would change, newest first
-	Listed    []catalog.Package   `json:"listed"`   // the first PlannedListed of them
+	Listed    []catalog.Package   `json:"listed"`   // the first PlanRequest.Listed of them
 	More      bool                `json:"more,omitempty"`
 	Pinned    int                 `json:"pinned"`                 // packages that would not be deleted, because they are protected
-	Kept      []catalog.Package   `json:"kept"`                   // the first PlannedListed of them, with the reason in Pin
+	Kept      []catalog.Package   `json:"kept"`                   // the first PlanRequest.Listed of them, with the reason in Pin
 	Forbidden int                 `json:"forbidden,omitempty"`    // packages of products that the caller may not change
 	Freed     int64               `json:"freed_bytes,omitempty"`  // bytes that a deletion frees on the disk of each node with a copy
 	Shared    int64               `json:"shared_bytes,omitempty"` // bytes that are not freed, because other packages have the same files
@@ -97,11 +100,13 @@ type PackagesPlan struct {
 	Bucket    string              `json:"bucket,omitempty"`       // says when a purge reaches the bucket, and what delays it
 	Upstreams string              `json:"upstreams,omitempty"`    // says who can still get purged files from an upstream
 
+	KnowsFilters bool `json:"knows_filters,omitempty"` // as in PackagesPage
+
 	SharedFiles int          `json:"shared_files,omitempty"` // files that a purge does not erase, because other packages contain them
-	Remaining   []SharedFile `json:"remaining,omitempty"`    // PlannedListed of them; those that the fewest packages contain come first
+	Remaining   []SharedFile `json:"remaining,omitempty"`    // PlanRequest.Listed of them; those that the fewest packages contain come first
 
 	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
-	Losses []Loss `json:"losses,omitempty"` // the first PlannedListed of them
+	Losses []Loss `json:"losses,omitempty"` // the first PlanRequest.Listed of them
 
 	Overridden []Protection `json:"overridden,omitempty"` // protected packages that are deleted anyway, because they were named by ID
 

@@ -30,6 +30,8 @@ type ReleaseRequest struct {
 	// Commit is what the caller has checked out. If it is a commit of the pinned release, the shipped files must be the release's own.
 	Commit string `json:"commit,omitempty"`
 
+	AllPackages bool `json:"all_packages,omitempty"` // list all in Release.Packages
+
 	NoFetch bool `json:"no_fetch,omitempty"` // count only those files of upstreams that the cluster has cached
 }
 
@@ -63,8 +65,9 @@ type Release struct {
 	Dependencies []ReleaseDependency `json:"dependencies,omitempty"` // other builds that provide symbols of the shipped files
 	Inherited    Inheritance         `json:"inherited,omitzero"`     // from the checks before the pin
 
-	Packages     []catalog.Package `json:"packages,omitempty"`      // the 50 newest, with their platforms
-	MorePackages bool              `json:"more_packages,omitempty"` // there are older ones
+	Packages      []catalog.Package `json:"packages,omitempty"`       // the 50 newest, with their platforms
+	MorePackages  bool              `json:"more_packages,omitempty"`  // there are older ones, which all_packages includes
+	TotalPackages int               `json:"total_packages,omitempty"` // including those
 }
 
 // Attention says whether somebody has to act on the gaps of a version. Neither field is set for a pull request, a topic branch, or a
@@ -193,7 +196,8 @@ func (s *ReleaseSummary) SetResult(r Release) {
 // first: all those of pinned releases, and the recent ones of other builds.
 type UnfixedFailures struct {
 	Packages []Failed `json:"packages"`       // at most 20, with their platforms
-	More     bool     `json:"more,omitempty"` // there are older ones
+	More     bool     `json:"more,omitempty"` // there are older ones, which GET /api/v1/packages?state=failed lists
+	Total    int      `json:"total"`          // of the packages
 
 	Releases []ReleaseSummary `json:"releases,omitempty"` // pinned releases and the newest builds, if they have gaps
 }

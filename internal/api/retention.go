@@ -66,7 +66,7 @@ type RetentionRequest struct {
 }
 
 // MaxRetentionPreview bounds the packages in one RetentionPreview.
-const MaxRetentionPreview = 100_000
+const MaxRetentionPreview = 10_000_000
 
 // A RetentionPreview has the effect that rules would have now.
 type RetentionPreview struct {

@@ -15,8 +15,8 @@ type Usage struct {
 	Stored   int64       `json:"stored_bytes"`     // packed size of one copy of these files
 	Copies   int64       `json:"copies_bytes"`     // packed size of all copies on all nodes
 	Deleted  int64       `json:"deleted_bytes"`    // part of stored_bytes that belongs to packages in the trash
-	Products []UsagePart `json:"products"`         // the 1000 largest, most bytes first
-	Branches []UsagePart `json:"branches"`         // of each product, the 1000 largest
+	Products []UsagePart `json:"products"`         // most bytes first
+	Branches []UsagePart `json:"branches"`         // of all products, most bytes first
 	Months   []UsagePart `json:"months"`           // months in which the packages were pushed, latest first
 	Disks    []DiskUse   `json:"disks"`            // of all nodes that answered
 	Silent   []string    `json:"silent,omitempty"` // names of the nodes that did not answer

@@ -115,6 +115,9 @@ func ParseState(s string) (State, error) {
 // PackageLease is how long an open package lives, in cluster time, after the last request of its agent.
 const PackageLease = 30 * time.Minute
 
+// UseInterval is how long nodes wait before they record another use of a package. Its last use may be that much later than Package.Used.
+const UseInterval = 12 * time.Hour
+
 // Bounds of one package.
 const (
 	MaxFiles      = 1_000_000
@@ -172,6 +175,8 @@ type Package struct {
 
 	// BuiltAt is the TransactionTime of an imported package. Only answers of the API have it.
 	BuiltAt time.Time `json:"built_at,omitzero"`
+	// UsedAt is Used as a time. Only answers of the API have it.
+	UsedAt time.Time `json:"used_at,omitzero"`
 	// Platforms of the files, such as "Linux arm64". Only lists of the API have them, on request.
 	Platforms []string `json:"platforms,omitempty"`
 	// PinKind says what Pin describes. Only answers of the API have it: read it with KindOfPin.
@@ -193,6 +198,11 @@ type Package struct {
 
 	PinIndex uint64 `json:"pin_index,omitempty"` // log index of a manual pin; since feature level 20
 
+	// These describe an open or expired package, since feature level 20. See IsBlank.
+	NoBinary  bool `json:"no_binary,omitempty"` // none of the listed files can be a binary or a debug file
+	Incoming  bool `json:"incoming,omitempty"`  // an upload has begun whose files are not listed yet, such as an archive
+	Discarded bool `json:"discarded,omitempty"` // a user has ended the push
+
 	Origin *Origin `json:"origin,omitempty"` // who pushed it; since feature level 6
 
 	LimitedTo Limit `json:"limited_to,omitempty"` // of the tokens that pushed it; since feature level 8
@@ -200,6 +210,13 @@ type Package struct {
 	// Policies; nil where there is none.
 	Policy *Policy `json:"policy,omitempty"` // asked for by the push
 	Judged *Policy `json:"judged,omitempty"` // what held for the verdict: that of the push under that of the cluster
+}
+
+// IsBlank reports whether a package is an unfinished push that promises no binary, so that its version lacks nothing without it.
+func (p Package) IsBlank() bool {
+	isUnfinished := p.State == StateOpen || p.State == StateExpired
+	listsNoBinary := p.Files == 0 || p.NoBinary
+	return p.Discarded || isUnfinished && listsNoBinary && !p.Incoming
 }
 
 // A Claim is one node's right to validate a package until cluster time Deadline.

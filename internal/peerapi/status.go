@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/netip"
 	"net/url"
-	"strconv"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
@@ -126,8 +125,8 @@ func (c *Client) Check(ctx context.Context, addr string, ask []catalog.NodeID) (
 }
 
 // Audit returns the newest entries in the audit log of one member.
-func (c *Client) Audit(ctx context.Context, addr string, limit int) ([]audit.Entry, error) {
-	return get[[]audit.Entry](ctx, c.at(addr), "/peer/v1/audit?limit="+strconv.Itoa(limit))
+func (c *Client) Audit(ctx context.Context, addr string, q api.AuditQuery) ([]audit.Entry, error) {
+	return get[[]audit.Entry](ctx, c.at(addr), "/peer/v1/audit?"+q.Encode())
 }
 
 // DebuggerRequests returns the latest requests that debuggers sent from an address to one member.

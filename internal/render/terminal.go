@@ -59,3 +59,11 @@ func When(w io.Writer, t, now time.Time) string {
 		return Duration(age.Truncate(day)) + " ago"
 	}
 }
+
+// Day returns the date of a time in UTC, or "" for the zero time.
+func Day(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.DateOnly)
+}

@@ -1,7 +1,7 @@
 package webui
 
 import (
-	"net/url"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,16 +12,13 @@ import (
 	"symkeep/internal/render"
 )
 
-const (
-	auditRows = 50          // on one page
-	namesTime = time.Second // to find the products and versions of packages
-)
+// namesTime bounds how long a page waits for lookups of packages that fail.
+const namesTime = time.Second
 
 // An auditView is the content of the page with the audit log.
 type auditView struct {
 	Text, Show string            // the filters
 	Unasked    map[string]string // as in api.AuditPage
-	Limit      int               // entries that the page has read; 0 if the nodes sent no more
 }
 
 // Kinds returns the choices for Show.
@@ -50,32 +47,38 @@ func (v auditView) finds(row []Cell) bool {
 }
 
 func (u *UI) auditLog(r request) (*Page, error) {
-	log, err := u.api.Audit(r.Context(), api.MaxAudit)
-	if err != nil {
-		return nil, err
-	}
-	v := auditView{Text: r.param("text"), Show: r.param("show"), Unasked: log.Unasked}
-	if len(log.Entries) == api.MaxAudit {
-		v.Limit = api.MaxAudit
-	}
+	v := auditView{Text: r.param("text"), Show: r.param("show"), Unasked: map[string]string{}}
 	t := &Table{ID: "audit", Caption: "Audit log", Untitled: true, Empty: "No matching entries.",
 		Columns: []string{"Who", "What", "Package", "Outcome", "Time", "Node"}, Minor: []string{"Node"}}
-	before, _ := time.Parse(time.RFC3339Nano, r.param("before"))
 	packageCell := u.packageCells(r)
-	var last time.Time
-	for _, e := range log.Entries {
-		if !before.IsZero() && !e.Time.Before(before) || !v.shows(e) {
-			continue
+	fetch := func(cursor string, limit int) (p part[[]Cell], _ error) {
+		before, _ := time.Parse(time.RFC3339Nano, cursor)
+		log, err := u.api.Audit(r.Context(), api.AuditQuery{Before: before, Limit: api.MaxAudit})
+		maps.Copy(v.Unasked, log.Unasked)
+		next := log.Next
+		for i, e := range log.Entries {
+			if len(p.items) >= limit && e.Time.Before(log.Entries[i-1].Time) {
+				next = log.Entries[i-1].Time
+				break
+			}
+			if !v.shows(e) {
+				continue
+			}
+			if row := auditRow(e, packageCell(e.Object)); v.finds(row) {
+				p.items = append(p.items, row)
+			}
 		}
-		row := auditRow(e, packageCell(e.Object))
-		if !v.finds(row) {
-			continue
+		if !next.IsZero() {
+			p.next = next.Format(time.RFC3339Nano)
 		}
-		if len(t.Rows) >= auditRows && e.Time.Before(last) && !r.exporting() {
-			t.Next = withParams(r.URL, url.Values{"before": {last.Format(time.RFC3339Nano)}})
-			break
-		}
-		t.Rows, last = append(t.Rows, row), e.Time
+		return p, err
+	}
+	var err error
+	if t.Rows, err = (pagedList[[]Cell]{param: "before", fetch: fetch}).read(r, t); err != nil {
+		return nil, err
+	}
+	if t.Next != "" {
+		t.Empty = "No matching entries have been found so far."
 	}
 	return &Page{Title: "Audit log", Template: "audit", Tables: []*Table{t}, Content: v}, nil
 }
@@ -83,18 +86,26 @@ func (u *UI) auditLog(r request) (*Page, error) {
 // packageCells returns a function that turns the object of an entry into a link to the package. The link has only the id if the
 // package is gone, or if the lookups take too long, as they may without a leader.
 func (u *UI) packageCells(r request) func(object string) Cell {
-	began := time.Now()
+	var spent time.Duration
+	known := map[string]Cell{}
 	return func(object string) Cell {
 		id, err := catalog.ParsePackageID(object)
 		if err != nil {
 			return Cell{}
 		}
+		if c, ok := known[object]; ok {
+			return c
+		}
 		c := Cell{Text: object, Data: object, Link: packagePath(id)}
-		if time.Since(began) < namesTime {
+		if spent < namesTime {
+			began := time.Now()
 			if p, err := u.api.Package(r.Context(), id, 0); err == nil {
 				c.Text = p.Product + " " + p.Version
+			} else {
+				spent += time.Since(began)
 			}
 		}
+		known[object] = c
 		return c
 	}
 }

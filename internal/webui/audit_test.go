@@ -13,14 +13,14 @@ import (
 func TestAuditPage(t *testing.T) {
 	f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
 	page, at := api.AuditPage{Unasked: map[string]string{"n3": "dead"}}, time.Date(2026, 5, 17, 0, 0, 0, 0, time.UTC)
-	for i := range auditRows {
-		page.Entries = append(page.Entries, audit.Entry{Time: at.Add(time.Duration(auditRows - i)), Action: "POST /api/v1/packages", Outcome: audit.Done})
+	for i := range pageRows {
+		page.Entries = append(page.Entries, audit.Entry{Time: at.Add(time.Duration(pageRows - i)), Action: "POST /api/v1/packages", Outcome: audit.Done})
 	}
 	page.Entries = append(page.Entries, audit.Entry{Time: at, Action: "POST /api/v1/packages/*/delete", Object: string(pageID), Outcome: audit.Done, Origin: catalog.Origin{User: "Ann" + evil}})
 	f.answers["GET /api/v1/cluster/audit"] = page
-	next := "/ui/audit?before=" + url.QueryEscape("2026-05-17T00:00:00.000000001Z")
-	wantPage(t, f.visit("GET", "/ui/audit"), 200, "n3 is not responding", "pushed a package", next, "!deleted a package")
-	for _, target := range []string{next, "/ui/audit?show=changes", "/ui/audit?text=ann+APP"} {
+	cursor := "before=" + url.QueryEscape("2026-05-17T00:00:00.000000001Z")
+	wantPage(t, f.visit("GET", "/ui/audit"), 200, "entries of n3 are not listed: dead", "pushed a package", "1–50 of 51", cursor, "!deleted a package")
+	for _, target := range []string{"/ui/audit?" + cursor, "/ui/audit?show=changes", "/ui/audit?text=ann+APP"} {
 		wantPage(t, f.visit("GET", target), 200, "Ann", "deleted a package", pagePath+`">app`, "!pushed a package")
 	}
 	wantPage(t, f.visit("GET", "/ui/audit?show=refused"), 200, "No matching entries.")

@@ -2,7 +2,6 @@ package webui
 
 import (
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ type deletePlan struct {
 	api.PackagesPlan
 	Warnings []string // about other packages that would lose a file
 	IDs      string   // ids of the packages, separated by blanks. Only these are deleted
+	Limit    string   // see describeLimit
 	Reason   string
 	Action   string // address of the form
 	Back     string // address of the list
@@ -31,8 +31,7 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Limit = maxDelete
-	req := api.PlanRequest{Change: api.ChangeDelete, Query: q}
+	req := planRequest(r, api.ChangeDelete, q)
 	if id := r.param("package"); id != "" {
 		req.Packages = []catalog.PackageID{catalog.PackageID(id)}
 	}
@@ -40,47 +39,70 @@ func (u *UI) planDelete(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	u.addPlatforms(r, plan.Listed)
-	u.addPlatforms(r, plan.Kept)
-	tables := []*Table{plannedTable(r, "packages", "Packages to delete", plan.Listed, len(plan.Packages))}
-	tables[0].Empty = "No packages would be deleted."
+	deleted := newPackageTable("packages", "Packages to delete")
+	deleted.Empty = "No packages would be deleted."
+	if _, err := u.addPlanned(r, deleted, plan.Listed, len(plan.Packages)); err != nil {
+		return nil, err
+	}
+	tables := []*Table{deleted}
 	if plan.Pinned > 0 {
-		tables = append(tables, keptTable(r, plan))
+		kept, err := u.keptTable(r, plan)
+		if err != nil {
+			return nil, err
+		}
+		tables = append(tables, kept)
 	}
 	return &Page{Title: "Delete packages", Template: "delete", Tables: tables, Content: deletePlan{
 		PackagesPlan: plan, Warnings: render.Losses(api.ChangeDelete, plan), IDs: joinIDs(plan.Packages),
-		Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: listOf(r),
+		Limit: u.describeLimit(r, q, plan.More), Reason: r.param("reason"), Action: r.URL.RequestURI(), Back: listOf(r),
 	}}, nil
 }
 
-// addPlatforms fills in the platforms of the few packages that a plan lists. If a lookup fails, that cell stays empty.
-func (u *UI) addPlatforms(r request, packages []catalog.Package) {
+// planRequest asks for the packages that one form changes, or for all of them if the visitor exports the list.
+func planRequest(r request, change api.Change, q api.PackagesQuery) api.PlanRequest {
+	q.Limit = maxDelete
+	if r.exporting() {
+		q.Limit = api.MaxPlanned
+	}
+	listed := max(r.rowsNeeded("packages", api.PlannedListed, api.MaxPlanned), r.rowsNeeded("pinned", api.PlannedListed, api.MaxPlanned))
+	return api.PlanRequest{Change: change, Query: q, Listed: listed}
+}
+
+// describeLimit says how many packages match a query, if one form cannot change them all. Otherwise it returns "".
+func (u *UI) describeLimit(r request, q api.PackagesQuery, isLimited bool) string {
+	if !isLimited {
+		return ""
+	}
+	q.Limit, q.Count = 1, true
+	matching := "the packages"
+	if page, _ := u.api.Packages(r.Context(), q); page.Total != nil { // an error only costs the number
+		matching = totalText(*page.Total, page.TotalIsPartial) + " packages"
+	}
+	return "This changes only the newest of " + matching + " that match. Repeat it for the older ones."
+}
+
+// addPlanned fills a table with a page of the packages that a plan lists, and returns them.
+func (u *UI) addPlanned(r request, t *Table, listed []catalog.Package, total int) ([]catalog.Package, error) {
+	packages, err := pageOf(r, t, listed, api.PlannedListed, total)
 	for i, p := range packages {
-		if st, err := u.api.PackageWithPlatforms(r.Context(), p.ID); err == nil {
+		if st, err := u.api.PackageWithPlatforms(r.Context(), p.ID); err == nil { // otherwise that cell stays empty
 			packages[i].Platforms = st.Platforms
 		}
 	}
-}
-
-// plannedTable lists the first packages of a plan.
-func plannedTable(r request, id, caption string, listed []catalog.Package, total int) *Table {
-	t := packageTable(r, listed)
-	t.ID, t.Caption = id, caption
-	if total > len(listed) {
-		t.Caption += fmt.Sprintf(": the first %d of %s", len(listed), render.Number(total))
-	}
-	return t
+	t.addPackages(packages)
+	return packages, err
 }
 
 // keptTable lists the protected packages of a plan, with the reason for each. Some are not pinned, but needed by a pinned package.
-func keptTable(r request, plan api.PackagesPlan) *Table {
-	t := plannedTable(r, "pinned", "Protected packages that will be kept", plan.Kept, plan.Pinned)
+func (u *UI) keptTable(r request, plan api.PackagesPlan) (*Table, error) {
+	t := newPackageTable("pinned", "Protected packages that will be kept")
 	t.SingleLine = false
+	kept, err := u.addPlanned(r, t, plan.Kept, plan.Pinned)
 	column := slices.Index(t.Columns, "State")
-	for i, p := range plan.Kept {
+	for i, p := range kept {
 		t.Rows[i][column].Badge, t.Rows[i][column].Note = "", p.Pin
 	}
-	return t
+	return t, err
 }
 
 // listOf returns the address of the page from which the visitor came to a plan.
@@ -89,7 +111,9 @@ func listOf(r request) string {
 		return packagePath(catalog.PackageID(id))
 	}
 	filters := r.URL.Query()
-	filters.Del("reason")
+	for _, name := range []string{"reason", "packages_offset", "packages_row", "pinned_offset", "pinned_row"} {
+		filters.Del(name)
+	}
 	return packagesWith(filters)
 }
 

@@ -6,14 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/sys/lazyre"
 )
-
-// maxExport bounds the rows of an exported table.
-const maxExport = 10_000
 
 // exporting reports whether the request is for an export, which needs all rows and not only one page.
 func (r request) exporting() bool { return r.FormValue("export") != "" }
@@ -21,7 +19,7 @@ func (r request) exporting() bool { return r.FormValue("export") != "" }
 // ExportableTables returns the tables that the Export menu lists.
 func (p *Page) ExportableTables() (tables []*Table) {
 	for _, t := range p.Tables {
-		if len(t.Rows) > 0 || t.HasExportRows {
+		if t.hasItems() {
 			tables = append(tables, t)
 		}
 	}
@@ -38,7 +36,7 @@ func (p *Page) export(w http.ResponseWriter, id, format string) error {
 		if write == nil {
 			break
 		}
-		b, err := write(t)
+		b, err := write(t.inExportOrder())
 		if err != nil {
 			return err
 		}
@@ -48,6 +46,20 @@ func (p *Page) export(w http.ResponseWriter, id, format string) error {
 		return err
 	}
 	return &api.Error{Status: http.StatusNotFound, Message: fmt.Sprintf("Cannot export table %q as %q. Check the table name, and use csv or json as the format.", id, format)}
+}
+
+// inExportOrder returns a table whose last columns are those of ExportLast.
+func (t *Table) inExportOrder() *Table {
+	sorted := &Table{Columns: slices.Clone(t.Columns)}
+	slices.SortStableFunc(sorted.Columns, func(a, b string) int { return slices.Index(t.ExportLast, a) - slices.Index(t.ExportLast, b) })
+	for _, row := range t.Rows {
+		var cells []Cell
+		for _, column := range sorted.Columns {
+			cells = append(cells, row[slices.Index(t.Columns, column)])
+		}
+		sorted.Rows = append(sorted.Rows, cells)
+	}
+	return sorted
 }
 
 func (t *Table) writeCSV() ([]byte, error) {

@@ -61,7 +61,7 @@ func addExportPackages(f *fakeAPI) {
 	f.answers["GET /api/v1/packages/"+string(pageID)+"/files"] = api.FilesPage{Files: files}
 	f.answers["POST /api/v1/packages/plan"] = api.PackagesPlan{Packages: []catalog.PackageID{pageID}, Listed: good, Pinned: 1, Kept: good}
 	f.answers["GET /api/v1/modules/app.pdb"] = api.ModulePage{Builds: builds}
-	f.answers["GET /api/v1/files"] = api.FileMatches{Builds: builds}
+	f.answers["GET /api/v1/files"] = api.FileMatches{Names: []string{"app.pdb"}, Builds: builds}
 }
 
 func addExportReleases(f *fakeAPI) {
@@ -82,6 +82,8 @@ func addExportReleases(f *fakeAPI) {
 	f.answers["GET /api/v1/releases"] = api.ReleasesPage{Releases: versions}
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{}
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "app", Version: "1.2", Compared: []string{"1.1"}, Platforms: platforms,
+		Gaps:     []api.ReleaseGap{{Kind: api.GapNoLines, Platform: "Linux x64", Files: []string{"a.so", "b.so"}, Text: "reason", Next: "remedy"}},
+		Notes:    []api.ReleaseGap{{Kind: api.GapFailed, Package: pageID, Text: "reason"}},
 		Packages: []catalog.Package{exportPackage(catalog.StateGood)}}
 }
 

@@ -16,7 +16,7 @@ type missingView struct {
 	Filter url.Values
 	Chart  Chart
 	More   int    // symbols that are not in the tables
-	All    string // address of the page with more symbols; empty if there is none
+	All    string // address of the page with all symbols; empty if there is none
 
 	Nameless   bool // a debugger has sent only the id of a module
 	OtherNames bool // a named module belongs to no product

@@ -69,7 +69,7 @@ func TestMissingPage(t *testing.T) {
 	}
 	for _, want := range []string{
 		`<a href="/ui/find?q=app.pdb%2FABC1%2Fapp.pdb">app.pdb</a>`, "1,234", "Another build was pushed, but not this one.", "app 1.2", "n2 is not responding",
-		"1,235 requests, most on 2026-12-23", "1 more not shown.", `value="a&lt;"`, "driver*.pdb", `value="&lt;script&gt;`,
+		"1,235 requests, most on 2026-12-23", "Showing 2 of 3.", `value="a&lt;"`, "driver*.pdb", `value="&lt;script&gt;`,
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s", want)
@@ -78,7 +78,7 @@ func TestMissingPage(t *testing.T) {
 	if strings.Contains(page, "<script>alert") || t.Failed() {
 		t.Errorf("page with wrong content:\n%s", page)
 	}
-	if _, csv := load(u, "GET", "/ui/missing?export=csv&table=own", nil); !strings.Contains(csv, "app.pdb,debug information,ABC1,1234,2026-12-23T01:02:03Z") || *last != "limit=1000" {
+	if _, csv := load(u, "GET", "/ui/missing?export=csv&table=own", nil); !strings.Contains(csv, "app.pdb,debug information,ABC1,1234,2026-12-23T01:02:03Z") || *last != "limit=1000000" {
 		t.Errorf("export of %s = %s", *last, csv)
 	}
 	if status, to := load(u, "POST", "/ui/missing/ignore", url.Values{"add": {" app.pdb "}}); status != 303 || to != "/ui/missing" || *last != `{"add":["app.pdb"]}` {

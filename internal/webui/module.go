@@ -7,14 +7,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
-
-// A moduleView is the content of the page about files with one name.
-type moduleView struct {
-	Name  string
-	Alike []Link // names that begin with Name; set if there is no file with this name
-}
 
 // modulePath returns the address of the page about the name of a file.
 func modulePath(file string) string { return "/ui/modules/" + url.PathEscape(symid.BaseName(file)) }
@@ -22,46 +17,58 @@ func modulePath(file string) string { return "/ui/modules/" + url.PathEscape(sym
 func (u *UI) module(r request) (*Page, error) { return u.moduleNamed(r, r.PathValue("name")) }
 
 func (u *UI) moduleNamed(r request, name string) (*Page, error) {
-	v := moduleView{Name: name}
-	t := &Table{ID: "builds", Caption: "Builds", Columns: []string{"Product", "Version", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Built", "Pushed", "Also in"},
-		Minor: []string{"Kind", "Size", "Built"}, Empty: "No package contains a file with this name."}
-	q := api.ModuleQuery{Name: v.Name, Before: catalog.PackageID(r.param("before")), Limit: 50}
-	rows := q.Limit
-	if r.exporting() {
-		rows, q.Limit = maxExport, 500
-		t.Columns = append(t.Columns, "File", "Package")
+	t := &Table{ID: "builds", Caption: "Builds", Empty: "No package contains a file with this name.",
+		Columns: []string{"Product", "Version", "Contents", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Built", "Pushed", "Releases", "Also in", "File", "Package"},
+		Minor:   []string{"Kind", "Size", "Built"}, ExportOnly: []string{"File", "Package"}, ExportLast: []string{"Contents", "Releases"}}
+	fetch := func(cursor string, limit int) (part[api.ModuleBuild], error) {
+		page, err := u.api.Module(r.Context(), api.ModuleQuery{Name: name, Before: catalog.PackageID(cursor), Limit: limit})
+		return part[api.ModuleBuild]{items: page.Builds, next: page.Next}, err
 	}
-	for {
-		page, err := u.api.Module(r.Context(), q)
+	builds, err := pagedList[api.ModuleBuild]{param: "before", fetch: fetch}.read(r, t)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range builds {
+		releases, others, err := u.occurrenceCells(r, b)
 		if err != nil {
 			return nil, err
 		}
-		for _, b := range page.Builds {
-			row := buildRow(b)
-			if r.exporting() {
-				row = append(row, text(b.File.Path), text(string(b.Package)))
-			}
-			t.Rows = append(t.Rows, row)
-		}
-		q.Before = catalog.PackageID(page.Next)
-		if page.Next == "" {
-			break
-		}
-		if len(t.Rows) >= rows || !r.exporting() {
-			t.Next = withParams(r.URL, url.Values{"before": {page.Next}})
-			break
-		}
+		t.Rows = append(t.Rows, append(buildRow(b), releases, others, text(b.File.Path), text(string(b.Package))))
 	}
-	if len(t.Rows) == 0 {
-		alike, err := u.api.ModuleNames(r.Context(), strings.TrimSuffix(v.Name, "*"), 100)
+	p := &Page{Title: name, Template: "module", Tables: []*Table{t}}
+	if t.hasItems() {
+		return p, nil
+	}
+	similar, err := nameTable(r, "Similar file names", func(q api.SearchQuery) ([]string, int, error) {
+		q.Text = strings.TrimSuffix(name, "*")
+		page, err := u.api.ModuleNames(r.Context(), q)
+		return page.Names, page.Next, err
+	})
+	p.Tables = append(p.Tables, similar)
+	return p, err
+}
+
+// nameTable lists the names of files. search completes a query, and returns its names and the offset of the next ones.
+func nameTable(r request, caption string, search func(api.SearchQuery) ([]string, int, error)) (*Table, error) {
+	t := &Table{ID: "filenames", Caption: caption, Columns: []string{"File"}}
+	names, err := searchList(t.ID, pageRows, search).read(r, t)
+	for _, name := range names {
+		t.Rows = append(t.Rows, []Cell{text(name).withLink(modulePath(name))})
+	}
+	return t, err
+}
+
+// searchList returns the list for the results of a search.
+func searchList[T any](table string, rows int, search func(api.SearchQuery) (items []T, next int, err error)) pagedList[T] {
+	fetch := func(cursor string, limit int) (p part[T], _ error) {
+		offset, err := parseOffset(cursor)
 		if err != nil {
-			return nil, err
+			return p, err
 		}
-		for _, name := range alike.Names {
-			v.Alike = append(v.Alike, Link{name, modulePath(name)})
-		}
+		items, next, err := search(api.SearchQuery{Offset: offset, Limit: limit})
+		return part[T]{items: items, next: offsetCursor(next)}, err
 	}
-	return &Page{Title: v.Name, Template: "module", Tables: []*Table{t}, Content: v}, nil
+	return pagedList[T]{param: table + "_offset", rows: rows, fetch: fetch}
 }
 
 // idsOf returns the different ids of a file. The first is the id that people know best.
@@ -89,19 +96,9 @@ func idsCell(f catalog.File) Cell {
 	return c
 }
 
-// alsoCell lists the first other packages that have the file of a build.
-func alsoCell(b api.ModuleBuild) (c Cell) {
-	var names []string
-	for _, p := range b.Also {
-		names = append(names, p.Product+" "+p.Version)
-		c.Links = append(c.Links, Link{names[len(names)-1], packagePath(p.Package)})
-	}
-	c.Data = strings.Join(names, ", ")
-	return c
-}
-
+// buildRow returns the first cells about a file.
 func buildRow(b api.ModuleBuild) []Cell {
 	link := packagePath(b.Package)
-	return []Cell{text(b.Product).withLink(link), text(b.Version).withLink(link), state(b.State), text(b.Labels[catalog.LabelBranch]), text(string(b.File.Kind)), text(b.File.Arch),
-		idsCell(b.File), bytesCell(b.File.Size), stamp(b.BuiltAt), stamp(b.OpenedAt), alsoCell(b)}
+	return []Cell{text(b.Product).withLink(link), text(b.Version).withLink(link), {Text: render.Contents(b.File), Note: symid.BaseName(b.File.Path)}, state(b.State),
+		text(b.Labels[catalog.LabelBranch]), text(string(b.File.Kind)), text(b.File.Arch), idsCell(b.File), bytesCell(b.File.Size), stamp(b.BuiltAt), stamp(b.OpenedAt)}
 }

@@ -17,7 +17,6 @@ type notificationsView struct {
 	From, To  string
 	Rules     []catalog.NotifyRule
 	AlarmRule bool // one of the rules sends alarms
-	More      bool // the queue omits some notifications
 }
 
 // notifications shows who is notified, and the notifications that did not arrive.
@@ -26,7 +25,7 @@ func (u *UI) notifications(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	queue, err := u.api.NotifyQueue(r.Context())
+	queue, err := u.api.NotifyQueue(r.Context(), r.rowsNeeded("queue", pageRows, api.MaxQueued))
 	if err != nil {
 		return nil, err
 	}
@@ -34,8 +33,12 @@ func (u *UI) notifications(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := notificationsView{From: mail.From, To: strings.Join(mail.To, ", "), Rules: rules.Rules, AlarmRule: mail.HasAlarmRule, More: queue.More}
-	tables := []*Table{notifyRuleTable(rules.Rules), queueTable(queue.Notices)}
+	v := notificationsView{From: mail.From, To: strings.Join(mail.To, ", "), Rules: rules.Rules, AlarmRule: mail.HasAlarmRule}
+	queued, err := queueTable(r, queue)
+	if err != nil {
+		return nil, err
+	}
+	tables := []*Table{notifyRuleTable(rules.Rules), queued}
 	return &Page{Title: "Notifications", Template: "notifications", Tables: tables, Content: v}, nil
 }
 
@@ -52,9 +55,10 @@ func notifyRuleTable(rules []catalog.NotifyRule) *Table {
 	return t
 }
 
-func queueTable(notices []api.QueuedNotice) *Table {
+func queueTable(r request, queue api.NotifyQueue) (*Table, error) {
 	t := &Table{ID: "queue", Caption: "Queue", Columns: []string{"About", "State", "Since", "Attempts", "Last error"}, Empty: "No notifications are queued."}
 	t.ExportOnly = []string{"Attempts"} // it omits attempts that did not reach the server, so it can be 0 next to an error
+	notices, err := pageOf(r, t, queue.Notices, pageRows, max(queue.Total, len(queue.Notices)))
 	for _, n := range notices {
 		about, status, problem := text(n.About), Cell{Text: "waiting", Data: string(n.State), Mark: "warn"}, proseCell(n.Error)
 		if n.Package != "" {
@@ -68,7 +72,7 @@ func queueTable(notices []api.QueuedNotice) *Table {
 		}
 		t.Rows = append(t.Rows, []Cell{about, status, stamp(n.At), number(n.Attempts), problem})
 	}
-	return t
+	return t, err
 }
 
 func (u *UI) retryNotifications(r request) (outcome, error) {

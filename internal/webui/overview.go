@@ -43,6 +43,9 @@ func (u *UI) overview(r request) (*Page, error) {
 	if fromScript(r.Request) {
 		wait = max(wait, refreshNodesTime)
 	}
+	if r.exporting() { // a file cannot fill in the rest later
+		wait = time.Minute
+	}
 	waitCtx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	cluster := u.lastCluster.request(r.Context(), u.api.Cluster)
@@ -57,12 +60,12 @@ func (u *UI) overview(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := u.listPackages(r, api.PackagesQuery{Limit: 10})
-	if err != nil {
+	latest := newPackageTable("latest", "Latest packages")
+	if _, err := u.listPackages(r, latest, api.PackagesQuery{Limit: 10}); err != nil {
 		return nil, err
 	}
 	v := overviewView{Verdicts: verdictChart(sums.Days), Counted: counted(sums.At)}
-	if len(list.Packages) == 0 {
+	if !latest.hasItems() {
 		s, err := u.server(r.Request)
 		if err != nil {
 			return nil, err
@@ -124,15 +127,14 @@ func (u *UI) overview(r request) (*Page, error) {
 	if stillLoading || mayBeCached || v.Attention.Backup.Restore != nil || v.Start != nil {
 		live = liveBusy
 	}
-	latest, storage := packageTable(r, list.Packages), productTable(nil)
+	var products []api.UsagePart
 	if use != nil {
-		storage = productTable(use.Products)
+		products = use.Products
 	}
-	if !r.exporting() {
-		storage.Rows = storage.Rows[:min(len(storage.Rows), overviewProducts)]
+	storage := productTable("storage", "Storage by product", products)
+	if err := storage.showPage(r, overviewProducts); err != nil {
+		return nil, err
 	}
-	latest.ID, latest.Caption = "latest", "Latest packages"
-	storage.ID, storage.Caption = "storage", "Storage by product"
 	return &Page{Title: "Overview", Template: "overview", Live: live, Tables: []*Table{latest, storage}, Content: v}, nil
 }
 

@@ -14,16 +14,17 @@ const attentionRows = 5
 
 // attention has everything on the first page that somebody should act on.
 type attention struct {
-	Problems    []string // of the cluster
-	Backup      backupView
-	Failures    api.UnfixedFailures // those that need action
-	OtherBuilds api.UnfixedFailures // the rest, which is shown below
-	Misses      []ownMiss
-	MoreMisses  bool
-	NoRecipient bool     // of alarms
-	OpenAccess  string   // problem and remedy if the API undoes the tokens of debuggers
-	OtherTags   string   // problem and remedy if tags other than v* keep much from retention
-	Unknown     []string // says which of these parts may be incomplete
+	Problems        []string // of the cluster
+	Backup          backupView
+	Failures        api.UnfixedFailures // those that need action
+	OtherBuilds     api.UnfixedFailures // the rest, which is shown below
+	OmittedFailures int                 // from both
+	Misses          []ownMiss
+	MoreMisses      bool
+	NoRecipient     bool     // of alarms
+	OpenAccess      string   // problem and remedy if the API undoes the tokens of debuggers
+	OtherTags       string   // problem and remedy if tags other than v* keep much from retention
+	Unknown         []string // says which of these parts may be incomplete
 }
 
 // An ownMiss is a file of an own product that debuggers did not get.
@@ -67,7 +68,7 @@ func (a *attention) addBuilds(all api.UnfixedFailures) {
 	for _, r := range all.Releases {
 		list[r.NeedsAction].Releases = append(list[r.NeedsAction].Releases, r)
 	}
-	a.Failures.More = all.More && len(a.OtherBuilds.Packages) == 0
+	a.OmittedFailures = max(0, all.Total-len(all.Packages))
 }
 
 // OtherCount returns the number of entries in OtherBuilds.

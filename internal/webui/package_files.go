@@ -3,7 +3,6 @@ package webui
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,42 +88,39 @@ var qualityTags = map[catalog.Quality]tag{
 	catalog.QualityUnwind: {"stacks", "call stacks"}, catalog.QualitySources: {"sources", "source text"},
 }
 
-// addFiles adds files of a package to its view, beginning after the file number in the parameter after. It returns the table
-// for exports.
+// addFiles adds a page of the files of a package to its view. It returns the table for exports.
 func (u *UI) addFiles(r request, v *packageView) (*Table, error) {
 	t := &Table{ID: "files", Caption: "Files", Columns: []string{"File", "Kind", "Architecture", "Size", "A debugger gets", "Keys"}}
-	after, err := strconv.Atoi(r.param("after"))
-	if err != nil {
-		after = -1
-	}
-	for {
-		page, err := u.api.Files(r.Context(), v.ID, after)
+	fetch := func(cursor string, limit int) (p part[catalog.File], _ error) {
+		after, err := strconv.Atoi(cursor)
 		if err != nil {
-			return nil, err
+			after = -1
 		}
-		for _, f := range page.Files {
-			switch {
-			case r.exporting():
-				t.Rows = append(t.Rows, fileRow(f))
-			case len(v.Lines) == fileRows:
-				t.Next = withParams(r.URL, url.Values{"after": {strconv.Itoa(after)}}) + "#" + t.ID
-				return t, nil
-			default:
-				l := newFileLine(f, v.Package)
-				if v.MayChange && v.IsSalvageable() && !validate.IsCorrupt(f.Findings) {
-					l.Download = downloadPath(v.ID, f)
-				}
-				if r.who.NoSources && f.Kind.MayBeSource() {
-					l.Download = ""
-				}
-				v.Lines = append(v.Lines, l)
-			}
-			after = f.No
+		page, err := u.api.Files(r.Context(), v.ID, after)
+		if len(page.Files) > limit {
+			page.Files, page.Next = page.Files[:limit], page.Files[limit-1].No
 		}
-		if page.Next == 0 || len(t.Rows) >= maxExport {
-			return t, nil
-		}
+		return part[catalog.File]{items: page.Files, next: offsetCursor(page.Next), total: &page.Total}, err
 	}
+	files, err := pagedList[catalog.File]{param: "after", rows: fileRows, fetch: fetch}.read(r, t)
+	if t.Next != "" {
+		t.Next += "#" + t.ID
+	}
+	for _, f := range files {
+		if r.exporting() {
+			t.Rows = append(t.Rows, fileRow(f))
+			continue
+		}
+		l := newFileLine(f, v.Package)
+		if v.MayChange && v.IsSalvageable() && !validate.IsCorrupt(f.Findings) {
+			l.Download = downloadPath(v.ID, f)
+		}
+		if r.who.NoSources && f.Kind.MayBeSource() {
+			l.Download = ""
+		}
+		v.Lines = append(v.Lines, l)
+	}
+	return t, err
 }
 
 func downloadPath(id catalog.PackageID, f catalog.File) string {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 )
@@ -46,6 +47,7 @@ func (f *fakeAPI) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.WriteHeader(http.StatusNotFound)
 		answer = map[string]any{"error": map[string]string{"code": "not_found", "message": "no " + r.URL.Path}}
 	}
+	answer = laterPage(answer, r.URL.Query().Get("before"))
 	if e, ok := answer.(*api.Error); ok {
 		w.WriteHeader(e.Status)
 		answer = api.ErrorBody{Error: e}
@@ -61,6 +63,22 @@ func (f *fakeAPI) wasAsked(start string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.ContainsFunc(f.asked, func(s string) bool { return strings.HasPrefix(s, start) })
+}
+
+// laterPage returns what follows a cursor in a list. A list of packages has one page of results, and then an empty one.
+func laterPage(answer any, before string) any {
+	switch page := answer.(type) {
+	case api.PackagesPage:
+		if before != "" && before == page.Next {
+			return api.PackagesPage{}
+		}
+	case api.AuditPage:
+		if end, err := time.Parse(time.RFC3339Nano, before); err == nil {
+			page.Entries = slices.DeleteFunc(slices.Clone(page.Entries), func(e audit.Entry) bool { return !e.Time.Before(end) })
+			return page
+		}
+	}
+	return answer
 }
 
 // visit returns the answer to a request of a browser.
@@ -159,7 +177,7 @@ func TestPackagePages(t *testing.T) {
 	for target, want := range map[string][]string{
 		"/ui/":      {"The cluster is healthy", "5 good, 1 failed, 0 stuck", "2.0 MiB", "Downloads and misses", "3 missing symbols"},
 		"/ui/usage": {"Deduplication saves 4.0 MiB", "compression saves 3.0 MiB", "1.0 MiB, in the last 9 days", "2027-01-02", "n2 did not respond"},
-		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "selected>failed", "before=" + string(pageID), "Next page"},
+		"/ui/packages?version=1.*&since=2026-05-01&state=failed": {`value="2026-05-01"`, "selected>failed"},
 		"/ui/packages/" + string(pageID):                         {"<strong>Failed</strong> with 1 error", "PDB-TRUNC", "Build it again.", "/ui/modules/a%20b.pdb", "Retry validation"},
 		"/ui/packages?label=commit%3Dab*":                        {`name="label" value="commit=ab*"`, "<time datetime=", ">just now<", `<datalist id="products"><option value="&#34;`},
 		"/ui/modules/a%20b.pdb":                                  {"ABC1", "/ui/packages/" + string(pageID)},
@@ -215,7 +233,7 @@ func TestEmptyOverview(t *testing.T) {
 func TestPackagesQuery(t *testing.T) {
 	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
 	f.visit("GET", "/ui/packages?product=app*&branch=main&by=ann&search=x+y&since=2026-05-01&until=2026-05-02")
-	want := "GET /api/v1/packages?by=ann&failure=true&label=branch%3Dmain&limit=50&platforms=true&product=app%2A&search=x+y&since=2026-05-01T00%3A00%3A00Z&until=2026-05-03T00%3A00%3A00Z"
+	want := "GET /api/v1/packages?by=ann&count=true&failure=true&label=branch%3Dmain&limit=50&platforms=true&product=app%2A&search=x+y&since=2026-05-01T00%3A00%3A00Z&until=2026-05-03T00%3A00%3A00Z"
 	if !slices.Contains(f.asked, want) {
 		t.Errorf("the page asks %s, want %s", f.asked, want)
 	}
@@ -249,7 +267,7 @@ func TestRetryPackages(t *testing.T) {
 // these.
 func TestDeletePackages(t *testing.T) {
 	f := newFakeAPI(catalog.RolePusher, catalog.StateGood)
-	if body := f.visit("GET", "/ui/packages?product=app&before="+string(pageID)).Body.String(); !strings.Contains(body, `href="/ui/packages/delete?product=app"`) {
+	if body := f.visit("GET", "/ui/packages?product=app&before=7ZZZZZZZZZZZZZZZZZZZZZZZZZ&packages_row=50").Body.String(); !strings.Contains(body, `href="/ui/packages/delete?product=app"`) {
 		t.Errorf("the list has no link to the plan: %s", body)
 	}
 	if body := f.visit("GET", "/ui/packages").Body.String(); strings.Contains(body, "/ui/packages/delete") {
@@ -259,12 +277,12 @@ func TestDeletePackages(t *testing.T) {
 	f.answers["POST /api/v1/packages/plan"] = api.PackagesPlan{Packages: []catalog.PackageID{pageID}, Listed: listed, Freed: 5 << 20, Shared: 3 << 20, Pinned: 3, Kept: listed}
 	target := "/ui/packages/delete?larger=1&product=app"
 	body := f.visit("GET", target).Body.String()
-	for _, want := range []string{"Delete 1 package", "frees 5.0 MiB", "3.0 MiB cannot be freed", ">3 protected packages<", "will be kept: the first 1 of 3", `value="` + string(pageID) + `"`, `action="/ui/packages/delete?larger=1&amp;product=app"`} {
+	for _, want := range []string{"Delete 1 package", "frees 5.0 MiB", "3.0 MiB cannot be freed", ">3 protected packages<", "Showing 1–1 of 3.", `value="` + string(pageID) + `"`, `action="/ui/packages/delete?larger=1&amp;product=app"`} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the plan lacks %q: %s", want, body)
 		}
 	}
-	if asked := strings.Join(f.asked, "\n"); !strings.Contains(asked, `POST /api/v1/packages/plan {"change":"delete","query":{"product":"app","larger_than":1048576,"limit":200}}`) {
+	if asked := strings.Join(f.asked, "\n"); !strings.Contains(asked, `POST /api/v1/packages/plan {"change":"delete","query":{"product":"app","larger_than":1048576,"limit":200},"listed":20}`) {
 		t.Errorf("the page asks %s", asked)
 	}
 	w := f.visit("POST", target+"&reason=old&packages="+string(pageID))

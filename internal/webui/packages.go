@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 const packagesPath = "/ui/packages"
@@ -18,8 +19,10 @@ const packagesPath = "/ui/packages"
 type packageFilter struct {
 	Search, Product, Version, Branch, By string
 	Labels                               []string // as KEY=VALUE
-	Since, Until, Built                  string   // days
-	Larger                               string   // MiB
+	Since, Until, Built, Used, Unused    string   // days
+	Contains                             string
+	Pinned                               bool
+	Larger                               string // MiB
 	State                                catalog.State
 }
 
@@ -29,10 +32,14 @@ func (f packageFilter) Details() string {
 	for _, field := range []struct{ name, value string }{
 		{"product", f.Product}, {"version", f.Version}, {"branch", f.Branch}, {"label", strings.Join(f.Labels, " ")}, {"pushed by", f.By},
 		{"from", f.Since}, {"to", f.Until}, {"built before", f.Built}, {"size in MiB above", f.Larger},
+		{"used since", f.Used}, {"not used since", f.Unused}, {"containing", f.Contains},
 	} {
 		if field.value != "" {
 			set = append(set, field.name+" "+field.value)
 		}
+	}
+	if f.Pinned {
+		set = append(set, "pinned")
 	}
 	return strings.Join(set, ", ")
 }
@@ -51,7 +58,6 @@ type packagesView struct {
 	packageFilter
 	Products, Branches []string // suggestions for the fields
 	Listed             int
-	Paged              bool   // other pages have more packages
 	Retry              string // address of the page that validates failed packages again; empty if none is listed
 	Undelete           string // address of the page that restores deleted packages; empty unless only those are listed
 	Delete             string // address of the page that deletes the selected packages; empty without filters
@@ -71,29 +77,32 @@ func (u *UI) packages(r request) (*Page, error) {
 	if err != nil {
 		return p, err
 	}
-	list, err := u.listPackages(r, q)
+	t := newPackageTable("packages", "Packages")
+	listed, err := u.listPackages(r, t, q)
 	if err != nil {
 		return p, err
 	}
-	v.Listed, v.Paged = len(list.Packages), list.Next != "" || q.Before != ""
-	v.Products, v.Branches = suggestions(sums, list.Packages)
+	v.Listed = len(listed)
+	v.Products, v.Branches = suggestions(sums, listed)
 	all := r.URL.Query()
 	all.Del("before") // the links apply to all pages of the list
+	all.Del("packages_row")
 	if f.State == catalog.StateFailed && v.Listed > 0 {
 		v.Retry = "/ui/packages/retry?" + all.Encode()
 	}
 	if f.State == catalog.StateTrashed && v.Listed > 0 {
 		v.Undelete = undeletePath + "?" + all.Encode()
 	}
-	if q.Narrows() && slices.ContainsFunc(list.Packages, api.ChangeDelete.Affects) {
+	if q.Narrows() && slices.ContainsFunc(listed, api.ChangeDelete.Affects) {
 		v.Delete = "/ui/packages/delete?" + all.Encode()
 	}
-	t := packageTable(r, list.Packages)
+	if q.Labels[catalog.LabelCommit] != "" {
+		t.show("Commit")
+	}
 	t.Untitled, p.Tables = true, []*Table{t}
 	switch {
-	case list.Next != "":
-		t.Next = withParams(r.URL, url.Values{"before": {list.Next}})
-		t.Empty = "No matching packages were pushed since " + catalog.PackageID(list.Next).Time().UTC().Format(time.DateOnly) + "."
+	case t.Next != "":
+		t.Empty = "No matching packages have been found so far."
 	case f.Product+f.Version+f.Branch != "":
 		t.Empty += " Product, version and branch must match exactly, unless you use `*` as a wildcard. Use the Search field for partial matches."
 	}
@@ -116,14 +125,15 @@ func suggestions(sums api.Statistics, listed []catalog.Package) (products, branc
 // packagesQuery parses the filters in the address. The filter is complete even if there is an error.
 func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	f := packageFilter{Search: r.param("search"), Product: r.param("product"), Version: r.param("version"), Branch: r.param("branch"), By: r.param("by"),
-		Since: r.param("since"), Until: r.param("until"), Built: r.param("built"), Larger: r.param("larger"), State: catalog.State(r.param("state"))}
+		Since: r.param("since"), Until: r.param("until"), Built: r.param("built"), Larger: r.param("larger"), State: catalog.State(r.param("state")),
+		Used: r.param("used"), Unused: r.param("unused"), Contains: r.param("contains"), Pinned: r.param("pinned") != ""}
 	for _, label := range r.Form["label"] {
 		if label = strings.TrimSpace(label); label != "" {
 			f.Labels = append(f.Labels, label)
 		}
 	}
 	q := api.PackagesQuery{Search: f.Search, Product: f.Product, Version: f.Version, By: f.By, State: f.State, Labels: map[string]string{},
-		Before: catalog.PackageID(r.param("before")), Limit: 50}
+		Contains: f.Contains, Pinned: f.Pinned}
 	if f.Branch != "" {
 		q.Labels[catalog.LabelBranch] = f.Branch
 	}
@@ -145,7 +155,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 		day  *string
 		time *time.Time
 		end  bool
-	}{{&f.Since, &q.Since, false}, {&f.Until, &q.Until, true}, {&f.Built, &q.BuiltBefore, false}} {
+	}{{&f.Since, &q.Since, false}, {&f.Until, &q.Until, true}, {&f.Built, &q.BuiltBefore, false}, {&f.Used, &q.UsedSince, false}, {&f.Unused, &q.UnusedSince, false}} {
 		if *p.day == "" {
 			continue
 		}
@@ -161,24 +171,38 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	return f, q, nil
 }
 
-// packageTable lists packages. Its exports also have their ids.
-func packageTable(r request, packages []catalog.Package) *Table {
-	t := &Table{ID: "packages", Caption: "Packages", Empty: "No matching packages.",
-		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed"},
-		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Commit", "Pushed by", "Files", "Errors"}, SingleLine: true}
-	if r.exporting() {
-		t.Columns = append(t.Columns, "Package")
-	}
+// newPackageTable returns a table for addPackages.
+func newPackageTable(id, caption string) *Table {
+	return &Table{ID: id, Caption: caption, Empty: "No matching packages.", SingleLine: true,
+		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed", "Last used", "Package"},
+		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Commit", "Pushed by", "Files", "Errors", "Package"},
+		ExportLast: []string{"Platform", "Last used"}}
+}
+
+func (t *Table) addPackages(packages []catalog.Package) {
 	for _, p := range packages {
-		t.Rows = append(t.Rows, packageRow(p)[:len(t.Columns)])
+		t.Rows = append(t.Rows, packageRow(p))
 	}
-	if r.exporting() { // scripts count the columns, so the platform comes last
-		t.Columns = slices.Concat(t.Columns[:2], t.Columns[3:], t.Columns[2:3])
-		for i, row := range t.Rows {
-			t.Rows[i] = slices.Concat(row[:2], row[3:], row[2:3])
-		}
+}
+
+// listPackages fills a table with a page of the packages that match a query, and returns them.
+func (u *UI) listPackages(r request, t *Table, q api.PackagesQuery) ([]catalog.Package, error) {
+	q.Failure, q.Count = !r.exporting(), !r.exporting()
+	packages, err := u.packageList(r, q).read(r, t)
+	t.addPackages(packages)
+	return packages, err
+}
+
+// packageList returns the packages that match a query. Its limit is the number of rows on a page, and may be 0.
+func (u *UI) packageList(r request, q api.PackagesQuery) pagedList[catalog.Package] {
+	q.Platforms = true
+	fetch := func(cursor string, limit int) (part[catalog.Package], error) {
+		q.Before, q.Limit = catalog.PackageID(cursor), limit
+		page, err := u.api.Packages(r.Context(), q)
+		q.Count = false // once is enough
+		return part[catalog.Package]{page.Packages, page.Next, page.Total, page.TotalIsPartial}, err
 	}
-	return t
+	return pagedList[catalog.Package]{param: "before", rows: q.Limit, fetch: fetch}
 }
 
 func packageRow(p catalog.Package) []Cell {
@@ -194,7 +218,15 @@ func packageRow(p catalog.Package) []Cell {
 	commit := p.Labels[catalog.LabelCommit]
 	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), text(strings.Join(p.Platforms, ", ")), status, text(p.Labels[catalog.LabelBranch]),
 		{Text: shortID(commit), Data: commit, Code: true}, by,
-		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt), text(string(p.ID))}
+		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt), lastUse(p), text(string(p.ID))}
+}
+
+// lastUse shows only the day, because nodes record a use at most twice a day.
+func lastUse(p catalog.Package) Cell {
+	if p.UsedAt.IsZero() && p.State == catalog.StateGood {
+		return Cell{Text: "never", Unknown: true}
+	}
+	return Cell{Text: render.Day(p.UsedAt), Unknown: p.UsedAt.IsZero()}
 }
 
 // packageState shows a failure in red only while it needs action.

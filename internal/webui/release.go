@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -81,6 +82,7 @@ func (u *UI) release(r request) (*Page, error) {
 	v.MayAccept = r.who.Grant().MayDestroy(q.Product)
 	v.Product, v.Version = q.Product, q.Version
 	p := &Page{Title: q.Product + " " + q.Version, Template: "release", Content: v}
+	q.AllPackages = r.rowsNeeded("packages", pageRows, math.MaxInt) > pageRows
 	checked, err := u.api.CheckRelease(r.Context(), q)
 	if err != nil {
 		return p, err
@@ -94,21 +96,39 @@ func (u *UI) release(r request) (*Page, error) {
 	v.Problems, v.MoreProblems = v.gapViews(checked.Gaps)
 	v.Minor, v.MoreMinor = v.gapViews(checked.Notes)
 	v.AcceptAll, v.Acceptances = v.acceptForm(checked.Gaps), acceptanceViews(stored.Acceptances)
-	p.Tables = []*Table{platformTable(checked), versionPackages(r, checked.Packages)}
-	return p, nil
+	packages, err := versionPackages(r, checked)
+	p.Tables = []*Table{platformTable(checked), packages, gapTable(r, checked)}
+	return p, err
 }
 
-// versionPackages is packageTable without the product and the version. The platform links to the package.
-func versionPackages(r request, packages []catalog.Package) *Table {
-	t := packageTable(r, packages)
+// versionPackages lists packages without the product and the version. The platform links to the package.
+func versionPackages(r request, checked api.Release) (*Table, error) {
+	t := newPackageTable("packages", "Packages")
+	packages, err := pageOf(r, t, checked.Packages, pageRows, max(checked.TotalPackages, len(checked.Packages)))
+	t.addPackages(packages)
 	if r.exporting() {
+		return t, err
+	}
+	t.ExportOnly = []string{"Product", "Version", "Files", "Errors", "Package"} // there is room for the commit and the pusher here
+	for _, row := range t.Rows {
+		row[2] = text(cmp.Or(row[2].Text, "unknown")).withLink(row[0].Link)
+	}
+	return t, err
+}
+
+// gapTable lists each gap and note for an export, because the page only has cards for the first ones.
+func gapTable(r request, checked api.Release) *Table {
+	t := &Table{ID: "gaps", Caption: "Gaps and notes", Columns: []string{"Type", "Kind", "Platform", "Files", "Text", "What to do", "Package"}}
+	t.HasExportRows = len(checked.Gaps)+len(checked.Notes) > 0
+	if !r.exports(t.ID) {
 		return t
 	}
-	t.Columns = t.Columns[2:]
-	t.ExportOnly = []string{"Files", "Errors"} // there is room for the commit and the pusher here
-	for i, row := range t.Rows {
-		row[2] = text(cmp.Or(row[2].Text, "unknown")).withLink(row[0].Link)
-		t.Rows[i] = row[2:]
+	for i, g := range slices.Concat(checked.Gaps, checked.Notes) {
+		kind := "gap"
+		if i >= len(checked.Gaps) {
+			kind = "note"
+		}
+		t.Rows = append(t.Rows, []Cell{text(kind), text(string(g.Kind)), text(g.Platform), text(strings.Join(g.Files, ", ")), text(g.Text), text(g.Next), text(string(g.Package))})
 	}
 	return t
 }

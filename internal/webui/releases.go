@@ -3,7 +3,6 @@ package webui
 import (
 	"cmp"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"symkeep/internal/api"
@@ -33,16 +32,8 @@ func (u *UI) releases(r request) (*Page, error) {
 	if r.FormValue("version") != "" {
 		return u.release(r)
 	}
-	offset, err := strconv.Atoi(cmp.Or(r.param("offset"), "0"))
-	if err != nil {
-		return nil, badInput("The offset %.80q is not valid. It must be a number.", r.param("offset"))
-	}
-	q := api.ReleasesQuery{Product: r.FormValue("product"), Search: r.param("search"), Offset: offset}
-	list, err := u.api.Releases(r.Context(), q)
-	if err != nil {
-		return nil, err
-	}
-	v := releasesView{ReleasesQuery: q, Noun: "version", Total: list.Total}
+	q := api.ReleasesQuery{Product: r.FormValue("product"), Search: r.param("search")}
+	v := releasesView{ReleasesQuery: q, Noun: "version"}
 	t := &Table{ID: "releases", Caption: "Versions", Untitled: true, Minor: []string{"Packages", "Versions"},
 		Columns: []string{"Version", "Branch", "State", "Platforms", "Packages", "Pushed"}}
 	if q.Product == "" {
@@ -52,10 +43,19 @@ func (u *UI) releases(r request) (*Page, error) {
 	if q == (api.ReleasesQuery{}) {
 		t.Empty = "Nothing has been pushed yet. Run `symkeep push --product NAME --version VERSION DIRECTORY` after a build."
 	}
-	if list.Next != 0 {
-		t.Next = withParams(r.URL, url.Values{"offset": {strconv.Itoa(list.Next)}})
+	fetch := func(cursor string, _ int) (p part[api.ReleaseSummary], err error) {
+		if q.Offset, err = parseOffset(cursor); err != nil {
+			return p, err
+		}
+		page, err := u.api.Releases(r.Context(), q)
+		v.Total = page.Total
+		return part[api.ReleaseSummary]{items: page.Releases, next: offsetCursor(page.Next), total: &page.Total}, err
 	}
-	for _, s := range list.Releases {
+	listed, err := pagedList[api.ReleaseSummary]{param: "offset", fetch: fetch}.read(r, t)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range listed {
 		t.Rows = append(t.Rows, releaseRow(s, q.Product == ""))
 	}
 	return &Page{Title: cmp.Or(q.Product, "Releases"), Template: "releases", Tables: []*Table{t}, Content: v}, nil

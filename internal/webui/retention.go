@@ -13,6 +13,9 @@ import (
 
 const retentionPath = "/ui/retention"
 
+// previewRows is the number of packages on one page.
+const previewRows = 200
+
 // A retentionView is the content of the page about how long packages are kept.
 type retentionView struct {
 	*api.RetentionPreview // nil after an error
@@ -70,10 +73,7 @@ func (v *retentionView) tryRules(query url.Values) (_ *[]string, err error) {
 
 // retention shows which packages the rules would delete, now and later. The visitor can also try other rules.
 func (u *UI) retention(r request) (*Page, error) {
-	req := api.RetentionRequest{Limit: 200}
-	if r.exporting() {
-		req.Limit = api.MaxRetentionPreview
-	}
+	req := api.RetentionRequest{Limit: r.rowsNeeded("packages", previewRows, api.MaxRetentionPreview)}
 	v := &retentionView{}
 	p := &Page{Title: "Retention", Template: "retention", Content: v}
 	query := r.URL.Query()
@@ -100,7 +100,11 @@ func (u *UI) retention(r request) (*Page, error) {
 	}
 	packages := &Table{ID: "packages", Caption: "Packages", Columns: []string{"Product", "Version", "Branch", "Decision", "Why", "Rule", "Expires"}, Minor: []string{"Rule"},
 		Empty: "There are no good packages."}
-	for _, d := range preview.Listed {
+	decisions, err := pageOf(r, packages, preview.Listed, previewRows, max(preview.Packages, len(preview.Listed)))
+	if err != nil {
+		return p, err
+	}
+	for _, d := range decisions {
 		decision := Cell{Text: "keep", Mark: "good"}
 		if d.Delete {
 			decision = Cell{Text: "delete", Mark: "bad"}

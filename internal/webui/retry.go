@@ -1,9 +1,11 @@
 package webui
 
 import (
+	"math"
 	"slices"
 	"time"
 
+	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
 
@@ -19,41 +21,45 @@ type retryPlan struct {
 	Packages int
 	IDs      string // of those packages, separated by blanks
 	Old      int    // other packages, whose files have been deleted
-	More     bool   // there may be more packages than maxRetry
+	Limit    string // see describeLimit
 	Action   string // address of the form
 	Back     string // address of the list
 }
 
 // planRetry shows which failed packages match the filters and can be validated again.
 func (u *UI) planRetry(r request) (*Page, error) {
-	packages, old, more, err := u.failedPackages(r)
+	_, q, err := packagesQuery(r)
 	if err != nil {
 		return nil, err
 	}
-	t := packageTable(r, packages)
+	q.State = catalog.StateFailed
+	packages, old, more, err := u.failedPackages(r, q)
+	if err != nil {
+		return nil, err
+	}
+	t := newPackageTable("packages", "Packages")
+	t.addPackages(packages)
 	t.Empty = "There are no packages to validate again."
 	var ids []catalog.PackageID
 	for _, p := range packages {
 		ids = append(ids, p.ID)
 	}
-	plan := retryPlan{Packages: len(packages), IDs: joinIDs(ids), Old: old, More: more, Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
+	plan := retryPlan{Packages: len(packages), IDs: joinIDs(ids), Old: old, Limit: u.describeLimit(r, q, more), Action: r.URL.RequestURI(), Back: "/ui/packages?" + r.URL.RawQuery}
 	return &Page{Title: "Retry validation", Template: "retry", Tables: []*Table{t}, Content: plan}, nil
 }
 
 // failedPackages returns the failed packages that match the filters, oldest first. It omits packages that the
 // visitor may not change. old is the number of packages whose files have been deleted.
-func (u *UI) failedPackages(r request) (packages []catalog.Package, old int, more bool, err error) {
-	_, q, err := packagesQuery(r)
+func (u *UI) failedPackages(r request, q api.PackagesQuery) (packages []catalog.Package, old int, more bool, err error) {
+	limit := maxRetry
+	if r.exporting() {
+		limit = math.MaxInt
+	}
+	page, err := u.packageList(r, q).collect("", limit, math.MaxInt64)
 	if err != nil {
 		return nil, 0, false, err
 	}
-	q.State, q.Limit = catalog.StateFailed, maxRetry
-	q.Platforms = true
-	page, err := u.api.Packages(r.Context(), q)
-	if err != nil {
-		return nil, 0, false, err
-	}
-	for _, p := range slices.Backward(page.Packages) {
+	for _, p := range slices.Backward(page.items) {
 		switch {
 		case !r.mayChange(p.Product):
 		case time.Since(p.VerdictAt) > keptFor && p.Pin == "":
@@ -62,7 +68,7 @@ func (u *UI) failedPackages(r request) (packages []catalog.Package, old int, mor
 			packages = append(packages, p)
 		}
 	}
-	return packages, old, page.Next != "", nil
+	return packages, old, page.next != "", nil
 }
 
 // retryPackages validates the packages again that planRetry has shown.

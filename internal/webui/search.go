@@ -5,28 +5,26 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 	"symkeep/internal/webui/manual"
 )
 
 const (
-	searchRows    = 20          // of each kind of result
-	manualRows    = 6           // results from the manual
-	maxSearchText = 200         // bytes; a longer text is a URL or a log
-	searchTime    = time.Second // then the visitor has to continue the search for packages
+	searchRows    = 20  // of each kind of result
+	manualRows    = 6   // results from the manual
+	maxSearchText = 200 // bytes; a longer text is a URL or a log
 )
 
 // A searchView is the content of the page with the results of a search.
 type searchView struct {
 	Text   string
-	Names  []Link
 	Manual []manual.Result
-	More   string // address of the list with all matching packages; empty if the page shows all
+	More   string // address of the Packages page with the same search; empty if no package matches
 }
 
 // search handles the text in a search field. It lists the packages, names, IDs and manual sections that match.
@@ -51,18 +49,18 @@ func (u *UI) search(r request) (*Page, error) {
 	if isKey && strings.ContainsAny(key, `/\`) {
 		return u.find(r)
 	}
-	files, err := u.api.SearchFiles(r.Context(), key, searchRows)
+	files, err := u.api.SearchFiles(r.Context(), api.SearchQuery{Text: key, Limit: searchRows})
 	if err != nil {
 		return nil, err
 	}
 	if isKey && hasID(files.Builds, key) {
 		return u.find(r)
 	}
-	packages, err := u.listPackages(r, api.PackagesQuery{Search: words, Limit: searchRows})
+	packages, err := u.searchPackages(r, &v, api.PackagesQuery{Search: words}, url.Values{"search": {words}})
 	if err != nil {
 		return nil, err
 	}
-	if len(packages.Packages) == 0 && packages.Next == "" && len(files.Builds) == 0 {
+	if !packages.hasItems() && len(files.Builds) == 0 {
 		switch {
 		case len(files.Names) == 0 && isWord(words) && len(v.Manual) > 0: // such as "dead", which could also be an ID
 		case len(files.Names) == 0 && (isKey || mayBeLog(words)):
@@ -71,20 +69,39 @@ func (u *UI) search(r request) (*Page, error) {
 			return u.moduleNamed(r, files.Names[0])
 		}
 	}
-	return searchPage(r, v, packages, files), nil
+	names, ids, err := u.searchFiles(r, key, files)
+	if err != nil {
+		return nil, err
+	}
+	return searchPage(v, names, packages, ids), nil
 }
 
 // searchPullRequest lists the packages that were built for a pull request.
 func (u *UI) searchPullRequest(r request, number string) (*Page, error) {
-	packages, err := u.listPackages(r, api.PackagesQuery{Labels: map[string]string{catalog.LabelChange: number}, Limit: searchRows})
-	if err != nil {
-		return nil, err
-	}
 	v := searchView{Text: "#" + number}
-	if packages.Next != "" {
-		v.More = packagesWith(url.Values{"label": {catalog.LabelChange + "=" + number}})
+	q := api.PackagesQuery{Labels: map[string]string{catalog.LabelChange: number}}
+	packages, err := u.searchPackages(r, &v, q, url.Values{"label": {catalog.LabelChange + "=" + number}})
+	return searchPage(v, packages), err
+}
+
+// searchPackages returns a table with the packages that match. filters is the query in the form of the Packages page.
+func (u *UI) searchPackages(r request, v *searchView, q api.PackagesQuery, filters url.Values) (*Table, error) {
+	t := newPackageTable("packages", "Packages")
+	q.Limit = searchRows
+	packages, err := u.listPackages(r, t, q)
+	if t.hasItems() {
+		v.More = packagesWith(filters)
 	}
-	return searchPage(r, v, packages, api.FileMatches{}), nil
+	if slices.ContainsFunc(packages, func(p catalog.Package) bool { return mentionsCommit(q.Search, p) }) {
+		t.show("Commit")
+	}
+	return t, err
+}
+
+// mentionsCommit reports whether a word of a search is the beginning of a package's commit.
+func mentionsCommit(words string, p catalog.Package) bool {
+	commit := strings.ToLower(p.Labels[catalog.LabelCommit])
+	return slices.ContainsFunc(strings.Fields(strings.ToLower(words)), func(word string) bool { return strings.HasPrefix(commit, word) })
 }
 
 // isFullFileName reports whether the search text is a file name including its extension, and so is not a topic in the manual.
@@ -97,7 +114,7 @@ func isFullFileName(text, name string) bool {
 func (u *UI) findOrManual(r request, v searchView) (*Page, error) {
 	p, err := u.find(r)
 	if err == nil && p.Status == http.StatusBadRequest && len(v.Manual) > 0 {
-		return searchPage(r, v, api.PackagesPage{}, api.FileMatches{}), nil
+		return searchPage(v), nil
 	}
 	return p, err
 }
@@ -121,41 +138,40 @@ func hasID(builds []api.ModuleBuild, text string) bool {
 	})
 }
 
-func searchPage(r request, v searchView, packages api.PackagesPage, files api.FileMatches) *Page {
-	for _, name := range files.Names {
-		v.Names = append(v.Names, Link{name, modulePath(name)})
+// searchFiles returns the tables of the names and the IDs that match a text. first is the first page of both.
+func (u *UI) searchFiles(r request, words string, first api.FileMatches) (names, ids *Table, err error) {
+	search := func(q api.SearchQuery) (api.FileMatches, error) {
+		if q.Offset == 0 {
+			return first, nil
+		}
+		q.Text = words
+		return u.api.SearchFiles(r.Context(), q)
 	}
-	if packages.Next != "" && v.More == "" {
-		v.More = packagesWith(url.Values{"search": {v.Text}})
+	names, err = nameTable(r, "File names", func(q api.SearchQuery) ([]string, int, error) {
+		page, err := search(q)
+		return page.Names, page.NextNames, err
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	ids := &Table{ID: "files", Caption: "Files with a matching ID", Columns: []string{"File", "Ids", "Package", "State", "Pushed", "Also in"}}
-	for _, b := range files.Builds {
-		ids.Rows = append(ids.Rows, []Cell{
-			text(b.File.Path).withLink(modulePath(b.File.Path)), idsCell(b.File), packageLink(b.Package, b.Product, b.Version), state(b.State), stamp(b.OpenedAt), alsoCell(b),
-		})
+	t := &Table{ID: "files", Caption: "Files with a matching ID", ExportLast: []string{"Contents", "Releases"},
+		Columns: []string{"File", "Contents", "Ids", "Package", "State", "Pushed", "Releases", "Also in"}}
+	builds, err := searchList(t.ID, searchRows, func(q api.SearchQuery) ([]api.ModuleBuild, int, error) {
+		page, err := search(q)
+		return page.Builds, page.NextBuilds, err
+	}).read(r, t)
+	for _, b := range builds {
+		releases, others, err := u.occurrenceCells(r, b)
+		if err != nil {
+			return nil, nil, err
+		}
+		t.Rows = append(t.Rows, []Cell{text(b.File.Path).withLink(modulePath(b.File.Path)), text(render.Contents(b.File)), idsCell(b.File),
+			packageLink(b.Package, b.Product, b.Version), state(b.State), stamp(b.OpenedAt), releases, others})
 	}
-	tables := slices.DeleteFunc([]*Table{packageTable(r, packages.Packages), ids}, func(t *Table) bool { return len(t.Rows) == 0 })
-	return &Page{Title: "Search for " + v.Text, Template: "search", Tables: tables, Content: v}
+	return names, t, err
 }
 
-// listPackages returns a page of packages. The API ends a search early if few packages match, so listPackages continues it for
-// up to searchTime. For an export it returns all packages.
-func (u *UI) listPackages(r request, q api.PackagesQuery) (all api.PackagesPage, err error) {
-	rows := q.Limit
-	q.Platforms = true
-	q.Failure = !r.exporting()
-	if r.exporting() {
-		rows = maxExport
-	}
-	for began := time.Now(); ; q.Before = catalog.PackageID(all.Next) {
-		q.Limit = min(rows-len(all.Packages), 500)
-		page, err := u.api.Packages(r.Context(), q)
-		if err != nil {
-			return all, err
-		}
-		all.Packages, all.Next = append(all.Packages, page.Packages...), page.Next
-		if all.Next == "" || len(all.Packages) >= rows || time.Since(began) > searchTime && !r.exporting() {
-			return all, nil
-		}
-	}
+func searchPage(v searchView, tables ...*Table) *Page {
+	tables = slices.DeleteFunc(tables, func(t *Table) bool { return !t.hasItems() })
+	return &Page{Title: "Search for " + v.Text, Template: "search", Tables: tables, Content: v}
 }

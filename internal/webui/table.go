@@ -13,21 +13,24 @@ import (
 	"symkeep/internal/render"
 )
 
-// A Table is a list with a permalink and exports.
+// A Table is a list with a permalink and exports. If the API may return only a part of the list, get the items with a pagedList.
 type Table struct {
 	ID         string // identifies the table in addresses; lower-case letters
 	Caption    string
 	Columns    []string
 	Rows       [][]Cell
-	Next       string   // address of the next part; empty at the end
 	Empty      string   // shown if there are no rows
 	Minor      []string // columns that phones do not show
 	ExportOnly []string // columns that the page does not show
+	ExportLast []string // columns that exports move to the end, because they were added after scripts began to count the others
 	SingleLine bool     // on wide screens, long values are truncated instead of wrapped
 	Untitled   bool     // the heading of the page says enough, so only screen readers get the caption
 
 	HasExportRows bool   // the page shows the data in another form, so Rows is only filled for an export
 	CSV, JSON     string // addresses of the exports; render sets them
+
+	First, Next string // addresses of other pages of the list; empty if there are none
+	extent      extent
 }
 
 // A Cell is one value of a Table.
@@ -141,6 +144,11 @@ func (t *Table) Shown() (shown []column) {
 		}
 	}
 	return shown
+}
+
+// show makes the page show a column of ExportOnly.
+func (t *Table) show(column string) {
+	t.ExportOnly = slices.DeleteFunc(t.ExportOnly, func(title string) bool { return title == column })
 }
 
 // Empty reports whether the cell shows nothing.

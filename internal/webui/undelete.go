@@ -12,8 +12,9 @@ const undeletePath = packagesPath + "/undelete"
 // An undeletePlan is the content of the page that lists deleted packages before the visitor restores them.
 type undeletePlan struct {
 	api.PackagesPlan
-	IDs  string // of the packages, separated by blanks. Only these are restored
-	Back string // address of the list
+	IDs   string // of the packages, separated by blanks. Only these are restored
+	Limit string // see describeLimit
+	Back  string // address of the list
 }
 
 // planUndelete shows the deleted packages that match the filters.
@@ -22,15 +23,17 @@ func (u *UI) planUndelete(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.State, q.Limit = catalog.StateTrashed, maxDelete
-	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeUndelete, Query: q})
+	q.State = catalog.StateTrashed
+	plan, err := u.api.PlanPackages(r.Context(), planRequest(r, api.ChangeUndelete, q))
 	if err != nil {
 		return nil, err
 	}
-	u.addPlatforms(r, plan.Listed)
-	t := plannedTable(r, "packages", "Packages to restore", plan.Listed, len(plan.Packages))
+	t := newPackageTable("packages", "Packages to restore")
+	if _, err := u.addPlanned(r, t, plan.Listed, len(plan.Packages)); err != nil {
+		return nil, err
+	}
 	t.Empty = "There are no packages to restore."
-	v := undeletePlan{PackagesPlan: plan, IDs: joinIDs(plan.Packages), Back: packagesWith(r.URL.Query())}
+	v := undeletePlan{PackagesPlan: plan, IDs: joinIDs(plan.Packages), Limit: u.describeLimit(r, q, plan.More), Back: listOf(r)}
 	return &Page{Title: "Restore packages", Template: "undelete", Tables: []*Table{t}, Content: v}, nil
 }
 

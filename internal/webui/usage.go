@@ -55,11 +55,13 @@ func (u *UI) usage(r request) (*Page, error) {
 		return []Cell{productCell(p), text(p.Branch).withLink(packagesWith(url.Values{"product": {p.Product}, "branch": {p.Branch}}))}
 	})
 	months := usageTable("months", "By month pushed", use.Months, []string{"Month"}, monthCells)
-	return &Page{Title: "Storage", Template: "usage", Content: v, Tables: []*Table{productTable(use.Products), branches, months, disks}}, nil
+	products := productTable("products", "Products", use.Products)
+	err = cmp.Or(products.showPage(r, pageRows), branches.showPage(r, pageRows))
+	return &Page{Title: "Storage", Template: "usage", Content: v, Tables: []*Table{products, branches, months, disks}}, err
 }
 
-func productTable(parts []api.UsagePart) *Table {
-	return usageTable("products", "Products", parts, []string{"Product"}, func(p api.UsagePart) []Cell { return []Cell{productCell(p)} })
+func productTable(id, caption string, parts []api.UsagePart) *Table {
+	return usageTable(id, caption, parts, []string{"Product"}, func(p api.UsagePart) []Cell { return []Cell{productCell(p)} })
 }
 
 func productCell(p api.UsagePart) Cell {

@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"maps"
+	"math"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -24,32 +27,52 @@ func auditCommand(env ops.Env) *cobra.Command {
 		Example: "  symkeep cluster audit --limit 1000 --json",
 		Args:    ops.Args(0, 0, ""),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if limit < 1 || limit > api.MaxAudit {
-				return ops.Usage("invalid --limit %d: expected 1 to %d", limit, api.MaxAudit)
+			if limit < 0 {
+				return ops.Usage("invalid --limit %d: expected a positive number, or 0 for all", limit)
 			}
-			page, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).Audit, limit)
+			log, err := readAudit(cmd.Context(), &r.Servers, cmp.Or(limit, math.MaxInt))
 			if err != nil {
 				return err
 			}
-			for _, e := range page.Entries {
-				if r.json {
-					if err := render.WriteJSON(env.Stdout, e); err != nil {
-						return err
-					}
-				}
-			}
-			for node, why := range page.Unasked {
+			for node, why := range log.Unasked {
 				fmt.Fprintf(env.Stderr, "entries from %s are missing: %s\n", node, render.CleanLine(why))
 			}
+			write := writeAudit
 			if r.json {
-				return nil
+				write = writeAuditJSON
 			}
-			return writeAudit(env.Stdout, page.Entries)
+			if err := write(env.Stdout, log.Entries); err != nil || log.Next.IsZero() {
+				return err
+			}
+			return ops.NoteCut(env.Stderr, len(log.Entries), "more than "+render.Number(len(log.Entries))+" entries", "--limit 0")
 		},
 	}
 	r.flags(c.Flags())
-	c.Flags().IntVar(&limit, "limit", limit, "maximum number of entries")
+	c.Flags().IntVar(&limit, "limit", limit, "maximum number of entries; 0 for all")
 	return c
+}
+
+// readAudit joins pages until it has limit entries.
+func readAudit(ctx context.Context, servers *ops.Servers, limit int) (api.AuditPage, error) {
+	all := api.AuditPage{Unasked: map[string]string{}}
+	for {
+		q := api.AuditQuery{Before: all.Next, Limit: min(limit-len(all.Entries), api.MaxAudit)}
+		page, err := ops.Send(ctx, servers, (*api.Client).Audit, q)
+		all.Entries, all.Next = append(all.Entries, page.Entries...), page.Next
+		maps.Copy(all.Unasked, page.Unasked)
+		if err != nil || all.Next.IsZero() || len(all.Entries) >= limit {
+			return all, err
+		}
+	}
+}
+
+func writeAuditJSON(w io.Writer, entries []audit.Entry) error {
+	for _, e := range entries {
+		if err := render.WriteJSON(w, e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeAudit describes the entries in words on a terminal. Scripts get routes and status codes.

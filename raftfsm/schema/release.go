@@ -19,6 +19,8 @@ const (
 	ReleaseAcceptance = "a"
 	ReleaseVersion    = "v"
 	ReleaseList       = "l"
+	ReleasePin        = "r" // the record of a pinned release
+	ReleaseTagged     = "t" // a live package with a Git tag
 )
 
 // ReleaseKey returns a key of BucketReleases. It is a prefix of the keys with more fields.

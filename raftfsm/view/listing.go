@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"reflect"
 	"runtime"
 	"time"
 
@@ -35,6 +36,12 @@ type PackageFilter struct {
 
 	DeletedSince time.Time // deleted or purged then or later
 
+	UsedSince   time.Time // a use is recorded for then or later
+	UnusedSince time.Time // opened before, and certainly not used since
+
+	Contains *FileMatch // may be nil
+	Pinned   bool       // by its own pin or with its release
+
 	// Search has words that all must match, in any case and without *. A word matches if it is part of the product, version,
 	// branch or tag, or the beginning of the id or of another label, such as the commit.
 	Search string
@@ -57,23 +64,20 @@ func (views Views) Packages(filter PackageFilter, before catalog.PackageID, limi
 	if end := idTime(filter.Until); end != "" && (before == "" || end < before) {
 		before = end
 	}
-	since := string(idTime(filter.Since))
+	since := idTime(filter.Since)
 	err = views.read(func(tx *bolt.Tx) error {
-		packages := tx.Bucket(schema.BucketPackages)
-		c := views.in(tx).packagesFor(m)
-		prefix, indexed := c.prefix, c.prefix != nil
-		k, row := c.below(prefix, before)
-		for scanned := 0; k != nil && bytes.HasPrefix(k, prefix) && string(k[len(prefix):]) >= since; k, row = c.Prev() {
+		scanned := 0
+		for id, row := range views.in(tx).packageRows(m, before) {
+			if id < since {
+				break
+			}
 			if len(page) >= limit || scanned >= listedRows {
 				return nil
 			}
 			if scanned++; scanned%listedBurst == 0 {
 				runtime.Gosched()
 			}
-			next = catalog.PackageID(k[len(prefix):])
-			if indexed {
-				row = packages.Get(k[len(prefix):])
-			}
+			next = id
 			if r := m.match(row); r != nil {
 				page = append(page, r.Package)
 			}
@@ -81,7 +85,77 @@ func (views Views) Packages(filter PackageFilter, before catalog.PackageID, limi
 		next = ""
 		return nil
 	})
+	if err == nil && filter.Pinned {
+		page, err = views.onlyPinned(page)
+	}
 	return page, next, err
+}
+
+func (views Views) onlyPinned(all []catalog.Package) ([]catalog.Package, error) {
+	pins, pinned := views.Pins(views.head().Settings), all[:0]
+	for _, p := range all {
+		pin, err := pins.Of(p)
+		if err != nil {
+			return nil, err
+		}
+		if pin != "" {
+			pinned = append(pinned, p)
+		}
+	}
+	return pinned, nil
+}
+
+// CountPackages returns how many packages match a filter, if it can tell without reading their rows.
+func (views Views) CountPackages(filter PackageFilter) (count int, known bool, err error) {
+	others := filter
+	others.State, others.Contains = "", nil
+	switch {
+	case !others.isEmpty():
+		return 0, false, nil
+	case filter.Contains != nil:
+		count, err = views.CountContaining(filter.Contains, filter.State)
+		return count, true, err
+	case len(views.scope.Products) > 0:
+		return 0, false, nil
+	}
+	for state, n := range views.head().States {
+		if filter.State == "" || state == filter.State {
+			count += n
+		}
+	}
+	return count, true, nil
+}
+
+func (f PackageFilter) isEmpty() bool {
+	if len(f.Labels) == 0 {
+		f.Labels = nil
+	}
+	return reflect.ValueOf(f).IsZero()
+}
+
+// packageRows yields the rows of the packages whose ID is below before, newest first. It may omit some that don't match.
+func (tx scopedTx) packageRows(m *matcher, before catalog.PackageID) iter.Seq2[catalog.PackageID, []byte] {
+	packages := tx.Bucket(schema.BucketPackages)
+	return func(yield func(catalog.PackageID, []byte) bool) {
+		if m.filter.Contains != nil {
+			for id := range tx.withSeeker().containing(m.filter, before) {
+				if !yield(id, packages.Get([]byte(id))) {
+					return
+				}
+			}
+			return
+		}
+		c := tx.packagesFor(m)
+		for k, row := c.below(c.prefix, before); k != nil && bytes.HasPrefix(k, c.prefix); k, row = c.Prev() {
+			id := k[len(c.prefix):]
+			if c.prefix != nil {
+				row = packages.Get(id)
+			}
+			if !yield(catalog.PackageID(id), row) {
+				return
+			}
+		}
+	}
 }
 
 // packagesFor returns a cursor over the shortest list that contains all matching packages. Its keys consist of its prefix and a

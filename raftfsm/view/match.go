@@ -29,6 +29,9 @@ func newMatcher(f PackageFilter) *matcher {
 	if f.State != "" {
 		m.require("state", catalog.NewPattern(string(f.State)))
 	}
+	if !f.UsedSince.IsZero() {
+		m.has = append(m.has, []byte(`used":`))
+	}
 	if f.Product != "" {
 		m.require("product", m.product)
 	}
@@ -95,6 +98,9 @@ func (m *matcher) match(row []byte) *schema.PackageRow {
 	if !f.DeletedSince.IsZero() && m.deletedAt(r).Before(f.DeletedSince) {
 		return nil
 	}
+	if !m.matchesUse(r) {
+		return nil
+	}
 	for _, word := range m.words {
 		if !hasWord(r.Package, word) {
 			return nil
@@ -108,7 +114,30 @@ func (m *matcher) deletedAt(r *schema.PackageRow) time.Time {
 	if r.TrashedAt == 0 || !r.DeletedAt.IsZero() {
 		return r.DeletedAt
 	}
-	return time.Now().Add(-time.Duration(m.clock-r.TrashedAt) * time.Millisecond)
+	return wallTime(r.TrashedAt, m.clock)
+}
+
+func (m *matcher) matchesUse(r *schema.PackageRow) bool {
+	used := wallTime(r.Used, m.clock)
+	if since := m.filter.UsedSince; !since.IsZero() && used.Before(since) {
+		return false
+	}
+	since := m.filter.UnusedSince
+	return since.IsZero() || r.OpenedAt.Before(since) && used.Add(catalog.UseInterval).Before(since)
+}
+
+// wallTime estimates the time of an event from the cluster time, which stands still while there is no leader. The result is zero
+// if at is.
+func wallTime(at, now catalog.ClusterTime) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(-time.Duration(now-at) * time.Millisecond)
+}
+
+// LastUse returns about when a debugger last downloaded a file of a package, or the zero time.
+func (views Views) LastUse(p catalog.Package) time.Time {
+	return wallTime(p.Used, views.head().Clock).UTC().Truncate(time.Minute)
 }
 
 func containsAll(b []byte, parts [][]byte) bool {

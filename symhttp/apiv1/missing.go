@@ -32,7 +32,7 @@ var missingParams = []openapi.Param{
 	openapi.InQuery[string]("name", "part of a file name, or a pattern such as `app*.pdb`"),
 	openapi.InQuery[string]("since", "first day to include, such as 2026-12-31; 30 days ago by default"),
 	openapi.InQuery[string]("until", "last day to include; today by default"),
-	openapi.InQuery[int]("limit", "1 to 1000 symbols, 100 by default"),
+	openapi.InQuery[int]("limit", "maximum number of symbols, 100 by default"),
 	openapi.InQuery[bool]("ignored", "also list symbols with ignored names"),
 }
 

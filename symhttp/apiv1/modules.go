@@ -1,6 +1,7 @@
 package apiv1
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -14,9 +15,9 @@ import (
 // A ModuleIndex finds files by their names and ids.
 type ModuleIndex interface {
 	// ListModules returns names of files that begin with a prefix, and ShowModule the files with a name.
-	ListModules(ctx context.Context, prefix string, limit int) (api.ModuleNames, error)
+	ListModules(ctx context.Context, q api.SearchQuery) (api.ModuleNames, error)
 	ShowModule(ctx context.Context, q api.ModuleQuery) (api.ModulePage, error)
-	SearchFiles(ctx context.Context, text string, limit int) (api.FileMatches, error)
+	SearchFiles(ctx context.Context, q api.SearchQuery) (api.FileMatches, error)
 }
 
 // Modules returns the routes that list the names of files, and the builds of each name.
@@ -31,20 +32,29 @@ func Modules(node ModuleIndex) symhttp.Group {
 
 type modules struct{ node ModuleIndex }
 
-// maxNames bounds the names in one answer.
-const maxNames = 500
+// Bounds of the names in one answer, and of those before it.
+const maxNames, maxOffset = 500, 10_000_000
+
+var offsetParam = openapi.InQuery[int]("offset", "results to skip, as the previous page says")
+
+func searchQuery(rq *symhttp.Request, textParam string) (api.SearchQuery, error) {
+	limit, limitErr := rq.Number("limit", 20, 1, maxNames)
+	offset, offsetErr := rq.Number(offsetParam.Name, 0, 0, maxOffset)
+	return api.SearchQuery{Text: rq.Query(textParam), Offset: offset, Limit: limit}, cmp.Or(limitErr, offsetErr)
+}
 
 var modulesParams = []openapi.Param{
 	openapi.InQuery[string]("prefix", "file name prefix"),
+	offsetParam,
 	openapi.InQuery[int]("limit", "1 to 500 names, 20 by default"),
 }
 
 func (h modules) listModules(ctx context.Context, rq *symhttp.Request) (api.ModuleNames, error) {
-	limit, err := rq.Number("limit", 20, 1, maxNames)
+	q, err := searchQuery(rq, "prefix")
 	if err != nil {
 		return api.ModuleNames{}, err
 	}
-	return h.node.ListModules(ctx, rq.Query("prefix"), limit)
+	return h.node.ListModules(ctx, q)
 }
 
 var moduleParams = []openapi.Param{
@@ -71,13 +81,14 @@ func (h modules) showModule(ctx context.Context, rq *symhttp.Request) (page api.
 
 var searchParams = []openapi.Param{
 	openapi.InQuery[string]("search", "part of a name, or at least the first 4 digits of an ID (case-insensitive)"),
+	offsetParam,
 	openapi.InQuery[int]("limit", "1 to 500 names and files, 20 by default"),
 }
 
 func (h modules) searchFiles(ctx context.Context, rq *symhttp.Request) (api.FileMatches, error) {
-	limit, err := rq.Number("limit", 20, 1, maxNames)
+	q, err := searchQuery(rq, "search")
 	if err != nil {
 		return api.FileMatches{}, err
 	}
-	return h.node.SearchFiles(ctx, rq.Query("search"), limit)
+	return h.node.SearchFiles(ctx, q)
 }

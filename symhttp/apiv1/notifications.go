@@ -6,6 +6,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/symhttp"
+	"symkeep/symhttp/openapi"
 )
 
 // A Notifier shows and changes who gets mail and other notifications, and which of them wait to be sent.
@@ -16,7 +17,7 @@ type Notifier interface {
 	ShowNotifyRules(ctx context.Context) (api.NotifyRules, error)
 	SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (api.NotifyRules, error)
 	RemoveNotifyRule(ctx context.Context, r api.RemoveNotifyRuleRequest) (api.NotifyRules, error)
-	NotifyQueue(ctx context.Context) (api.NotifyQueue, error)
+	NotifyQueue(ctx context.Context, limit int) (api.NotifyQueue, error)
 	RetryNotices(ctx context.Context, r api.NotifyRetryRequest) (api.NotifyRetryResponse, error)
 	// TestNotify sends from this node, whether it leads or not.
 	TestNotify(ctx context.Context, r api.NotifyTestRequest) (api.NotifyTestResponse, error)
@@ -30,8 +31,18 @@ func Notifications(node Notifier) symhttp.Group {
 		symhttp.Get("/api/v1/cluster/notify", operator, symhttp.Show(node.ShowNotifyRules), "list notification rules"),
 		symhttp.Post("/api/v1/cluster/notify", operator, symhttp.AuditRequest, symhttp.Change(node.SetNotifyRule), "add or replace a notification rule"),
 		symhttp.Post("/api/v1/cluster/notify/remove", operator, symhttp.AuditBody, symhttp.Change(node.RemoveNotifyRule), "remove a notification rule"),
-		symhttp.Get("/api/v1/cluster/notify/queue", reader, symhttp.Show(node.NotifyQueue), "list notifications that are queued or have permanently failed"),
+		symhttp.Get("/api/v1/cluster/notify/queue", reader, notifyQueue(node), "list notifications that are queued or have permanently failed"),
 		symhttp.Post("/api/v1/cluster/notify/retry", operator, symhttp.AuditBody, symhttp.Change(node.RetryNotices), "retry notifications now"),
 		symhttp.Post("/api/v1/cluster/notify/test", operator, symhttp.AuditBody, symhttp.Change(node.TestNotify), "send a test notification from this node"),
 	)
+}
+
+func notifyQueue(node Notifier) symhttp.Handler {
+	return symhttp.Query(func(ctx context.Context, rq *symhttp.Request) (api.NotifyQueue, error) {
+		limit, err := rq.Number("limit", api.DefaultQueued, 1, api.MaxQueued)
+		if err != nil {
+			return api.NotifyQueue{}, err
+		}
+		return node.NotifyQueue(ctx, limit)
+	}, openapi.InQuery[int]("limit", "maximum number of waiting and of failed notifications, 100 by default"))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -144,6 +145,11 @@ var packagesParams = []openapi.Param{
 	openapi.InQuery[string]("until", "packages pushed until this day, time or age; a date includes that whole day in UTC"),
 	openapi.InQuery[string]("built_before", "packages built before this day, time or age; uses `built_at` for imported packages and the push time for others"),
 	openapi.InQuery[string]("deleted_since", "packages deleted since this day, time or age"),
+	openapi.InQuery[string]("used_since", "packages from which a debugger has downloaded a file since this day, time or age"),
+	openapi.InQuery[string]("unused_since", "packages that were pushed before this day, time or age, and have not been used since"),
+	openapi.InQuery[string]("contains", "packages that contain a file with this key, ID or SHA-256"),
+	openapi.InQuery[bool]("pinned", "only pinned packages, including the members of pinned releases"),
+	openapi.InQuery[bool]("count", "include `total` even if that takes a search"),
 	openapi.InQuery[int64]("larger_than", "packages whose total file size exceeds this number of bytes"),
 	openapi.InQuery[catalog.PackageID]("before", "the `next` value from the previous page"),
 	openapi.InQuery[int]("limit", "1 to 500 packages, 50 by default"),
@@ -152,31 +158,28 @@ var packagesParams = []openapi.Param{
 func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 	args := rq.QueryArgs()
 	q := api.PackagesQuery{
-		Product: string(args.Peek("product")),
-		Version: string(args.Peek("version")),
-		By:      string(args.Peek("by")),
-		Search:  string(args.Peek("search")),
+		Product:  string(args.Peek("product")),
+		Version:  string(args.Peek("version")),
+		By:       string(args.Peek("by")),
+		Search:   string(args.Peek("search")),
+		Contains: access.Redact(string(args.Peek("contains"))),
+		Pinned:   args.GetBool("pinned"),
+		Count:    args.GetBool("count"),
 	}
 	q.Platforms = args.GetBool("platforms")
 	q.Failure = args.GetBool(failureParam.Name)
 	var err error
-	if since := args.Peek("since"); len(since) > 0 {
-		if q.Since, _, err = api.ParsePeriod(string(since), time.Now()); err != nil {
-			return q, err
+	for name, begin := range map[string]*time.Time{
+		"since": &q.Since, "built_before": &q.BuiltBefore, "deleted_since": &q.DeletedSince, "used_since": &q.UsedSince, "unused_since": &q.UnusedSince,
+	} {
+		if text := args.Peek(name); len(text) > 0 {
+			if *begin, _, err = api.ParsePeriod(string(text), time.Now()); err != nil {
+				return q, err
+			}
 		}
 	}
 	if until := args.Peek("until"); len(until) > 0 {
 		if _, q.Until, err = api.ParsePeriod(string(until), time.Now()); err != nil {
-			return q, err
-		}
-	}
-	if built := args.Peek("built_before"); len(built) > 0 {
-		if q.BuiltBefore, _, err = api.ParsePeriod(string(built), time.Now()); err != nil {
-			return q, err
-		}
-	}
-	if deleted := args.Peek("deleted_since"); len(deleted) > 0 {
-		if q.DeletedSince, _, err = api.ParsePeriod(string(deleted), time.Now()); err != nil {
 			return q, err
 		}
 	}

@@ -17,8 +17,8 @@ type Reporter interface {
 	PeerStatus(ctx context.Context) (peerapi.Status, error)
 	// CheckNode reports the state of this node, and whether it reaches the named members.
 	CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi.Check, error)
-	// OwnAuditLog returns at most limit entries of this node, the newest first.
-	OwnAuditLog(limit int) ([]audit.Entry, error)
+	// OwnAuditLog returns a page of the entries of this node, the newest first.
+	OwnAuditLog(q api.AuditQuery) ([]audit.Entry, error)
 	// OwnRequests returns the latest requests of debuggers from an address to this node, and remembers further ones for a while.
 	OwnRequests(from netip.Addr) []api.DebuggerRequest
 	// ScrubNow begins to verify every copy of this node, and does not wait for it.
@@ -55,11 +55,11 @@ func (h reports) checkNode(ctx context.Context, rq *symhttp.Request) (peerapi.Ch
 }
 
 func (h reports) auditLog(_ context.Context, rq *symhttp.Request) ([]audit.Entry, error) {
-	limit, err := rq.Number("limit", 100, 1, api.MaxAudit)
+	q, err := rq.AuditQuery()
 	if err != nil {
 		return nil, err
 	}
-	return h.node.OwnAuditLog(limit)
+	return h.node.OwnAuditLog(q)
 }
 
 func (h reports) debuggerRequests(_ context.Context, rq *symhttp.Request) ([]api.DebuggerRequest, error) {

@@ -13,27 +13,26 @@ import (
 	"symkeep/raftfsm"
 )
 
-// MaxQueued is how many notifications of each state one response lists.
-const MaxQueued = 100
-
-// NotifyQueue lists the notifications that are not sent yet, or that the leader has given up.
-func (s *Service) NotifyQueue(context.Context) (api.NotifyQueue, error) {
+// NotifyQueue lists the notifications that are not sent yet, and those that the leader has given up, at most limit of each.
+func (s *Service) NotifyQueue(ctx context.Context, limit int) (api.NotifyQueue, error) {
 	out := api.NotifyQueue{Notices: []api.QueuedNotice{}}
 	if err := s.cfg.Leader.Joined(); err != nil {
 		return out, err
 	}
+	byState := map[catalog.NoticeState][]catalog.Notice{}
+	err := s.cfg.Catalog.EachUndelivered(ctx, func(x catalog.Notice) { byState[x.State] = append(byState[x.State], x) })
+	if err != nil {
+		return out, err
+	}
+	slices.Reverse(byState[catalog.NoticeDropped])
 	for _, state := range []catalog.NoticeState{catalog.NoticePending, catalog.NoticeDropped} {
-		list, err := s.cfg.Catalog.Notices(state, MaxQueued+1)
-		if err != nil {
-			return out, err
-		}
-		if len(list) > MaxQueued {
-			list, out.More = list[:MaxQueued], true
-		}
-		for _, x := range list {
+		list := byState[state]
+		out.Total += len(list)
+		for _, x := range list[:min(len(list), limit)] {
 			out.Notices = append(out.Notices, s.describeNotice(x))
 		}
 	}
+	out.More = out.Total > len(out.Notices)
 	return out, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/members"
-	"symkeep/node/internal/packages/releases"
 	"symkeep/node/internal/serve/explain"
 	"symkeep/node/internal/serve/lookup"
 	"symkeep/raftfsm"
@@ -87,6 +86,7 @@ func (s *Service) prepareRows(packages []catalog.Package) (err error) {
 		p := &packages[i]
 		p.IdempotencyKey = "" // only the agent that opened the package may know the key
 		p.Reason, p.BuiltAt = explain.PackageReason(s.fsm, *p), p.TransactionTime()
+		p.UsedAt = s.fsm.LastUse(*p)
 		if *p, err = pins.Describe(*p); err != nil {
 			return err
 		}
@@ -153,113 +153,6 @@ func (s *Service) FindPackage(ctx context.Context, id catalog.PackageID) (catalo
 	return cluster.FindRow(ctx, s.cluster, func() (catalog.Package, error) { return s.views(ctx).Package(id) })
 }
 
-// listTime limits how long one request searches for packages.
-const listTime = 150 * time.Millisecond
-
-// ListPackages returns one page of packages, the newest first. A page has fewer packages than requested if it is the last
-// one, or if the search took too long because few packages match.
-func (s *Service) ListPackages(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error) {
-	limit := q.Limit
-	if limit <= 0 {
-		limit = 50
-	}
-	limit = min(limit, 500)
-	filter := filterOf(q)
-	ps, next, began := []catalog.Package{}, q.Before, time.Now()
-	for {
-		// Search for one more package than requested, to know whether there is a next page.
-		found, end, err := s.views(ctx).Packages(filter, next, limit+1-len(ps))
-		if err != nil {
-			return api.PackagesPage{}, err
-		}
-		ps, next = append(ps, found...), end
-		if next == "" || len(ps) > limit || time.Since(began) > listTime || ctx.Err() != nil {
-			break
-		}
-	}
-	if len(ps) > limit {
-		ps, next = ps[:limit], ps[limit-1].ID
-	}
-	if err := s.prepareRows(ps); err != nil {
-		return api.PackagesPage{}, err
-	}
-	if q.Failure {
-		if err := s.describeFailures(ctx, ps); err != nil {
-			return api.PackagesPage{}, err
-		}
-	}
-	for i := range ps {
-		if !q.Platforms {
-			continue
-		}
-		var err error
-		if ps[i].Platforms, err = releases.Platforms(s.fsm, ps[i]); err != nil {
-			return api.PackagesPage{}, err
-		}
-	}
-	page := api.PackagesPage{Packages: ps, Next: string(next), DeletedSince: q.DeletedSince}
-	if len(ps) > 0 {
-		return page, nil
-	}
-	var err error
-	page.ClosestProduct, err = s.closestProduct(ctx, q.Product)
-	return page, err
-}
-
-// ShowModule lists the builds of a file, the newest first. Like ListPackages, it returns a shorter page if the search takes
-// too long.
-func (s *Service) ShowModule(ctx context.Context, q api.ModuleQuery) (api.ModulePage, error) {
-	limit := q.Limit
-	if limit <= 0 {
-		limit = 50
-	}
-	limit = min(limit, 500)
-	page, next, began := api.ModulePage{Builds: []api.ModuleBuild{}}, q.Before, time.Now()
-	for {
-		found, end, err := s.views(ctx).Builds(q.Name, next, limit-len(page.Builds))
-		if err != nil {
-			return page, err
-		}
-		for _, b := range found {
-			page.Builds = append(page.Builds, moduleBuild(b))
-		}
-		next, page.Next = end, string(end)
-		if next == "" || len(page.Builds) >= limit || time.Since(began) > listTime || ctx.Err() != nil {
-			return page, nil
-		}
-	}
-}
-
-func moduleBuild(b view.Build) api.ModuleBuild {
-	p := b.Package
-	out := api.ModuleBuild{File: b.File, Package: p.ID, Product: p.Product, Version: p.Version,
-		Labels: p.Labels, State: p.State, OpenedAt: p.OpenedAt, BuiltAt: p.TransactionTime()}
-	for _, other := range b.Also {
-		out.Also = append(out.Also, api.PackageName{Package: other.ID, Product: other.Product, Version: other.Version})
-	}
-	return out
-}
-
-// SearchFiles returns the names of files that contain a text, and the files whose id begins with it, at most limit of each.
-func (s *Service) SearchFiles(ctx context.Context, text string, limit int) (api.FileMatches, error) {
-	names, err := s.views(ctx).NamesWith(text, limit)
-	if err != nil {
-		return api.FileMatches{}, err
-	}
-	builds, err := s.views(ctx).BuildsWithID(text, limit)
-	out := api.FileMatches{Names: names, Builds: []api.ModuleBuild{}}
-	for _, b := range builds {
-		out.Builds = append(out.Builds, moduleBuild(b))
-	}
-	return out, err
-}
-
-// ListModules returns names of files that begin with a prefix.
-func (s *Service) ListModules(ctx context.Context, prefix string, limit int) (api.ModuleNames, error) {
-	names, err := s.views(ctx).ModuleNames(prefix, limit)
-	return api.ModuleNames{Names: names}, err
-}
-
 // ListFiles returns one page of a package's files.
 func (s *Service) ListFiles(ctx context.Context, id catalog.PackageID, after, limit int) (api.FilesPage, error) {
 	p, err := s.FindPackage(ctx, id)
@@ -270,7 +163,7 @@ func (s *Service) ListFiles(ctx context.Context, id catalog.PackageID, after, li
 		limit = api.MaxFilesPerRequest
 	}
 	files, err := s.views(ctx).Files(id, after, min(limit, api.MaxFilesPerRequest))
-	page := api.FilesPage{Files: files}
+	page := api.FilesPage{Files: files, Total: p.Files}
 	if page.Files == nil {
 		page.Files = []catalog.File{}
 	}

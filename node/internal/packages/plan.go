@@ -9,7 +9,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/raftfsm/view"
 )
 
 // PlanPackages selects packages for a change. It omits packages that the change does not affect, and packages that the
@@ -19,7 +18,8 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 		return api.PackagesPlan{}, err
 	}
 	r.Query.Limit = cmp.Or(r.Query.Limit, api.MaxPlanned)
-	out := api.PackagesPlan{Packages: []catalog.PackageID{}, Kept: []catalog.Package{}, BuiltBefore: r.Query.BuiltBefore}
+	r.Listed = cmp.Or(r.Listed, api.PlannedListed)
+	out := api.PackagesPlan{Packages: []catalog.PackageID{}, Kept: []catalog.Package{}, BuiltBefore: r.Query.BuiltBefore, KnowsFilters: r.Query.HasNewFilters()}
 	var err error
 	if r.Change.Deletes() {
 		err = s.planDeletion(ctx, r, &out)
@@ -29,7 +29,7 @@ func (s *Service) PlanPackages(ctx context.Context, r api.PlanRequest) (api.Pack
 	if err != nil {
 		return out, err
 	}
-	out.Listed, err = s.firstRows(out.Packages)
+	out.Listed, err = s.firstRows(out.Packages, r.Listed)
 	return out, err
 }
 
@@ -57,7 +57,11 @@ func (s *Service) planChange(ctx context.Context, r api.PlanRequest, out *api.Pa
 // selected returns the packages that a request names or selects, the newest first.
 func (s *Service) selected(ctx context.Context, r api.PlanRequest) iter.Seq2[catalog.Package, error] {
 	if len(r.Packages) == 0 {
-		return s.fsm.EachPackage(ctx, filterOf(r.Query), r.Query.Before)
+		filter, err := filterOf(s.fsm.Within(catalog.Scope{}), r.Query)
+		if err != nil {
+			return func(yield func(catalog.Package, error) bool) { yield(catalog.Package{}, err) }
+		}
+		return s.fsm.EachPackage(ctx, filter, r.Query.Before)
 	}
 	ids := slices.Compact(slices.Sorted(slices.Values(r.Packages)))
 	return func(yield func(catalog.Package, error) bool) {
@@ -83,9 +87,9 @@ func isChangeable(ctx context.Context, change api.Change, pkg catalog.Package, o
 }
 
 // firstRows returns the packages that a plan lists with their data.
-func (s *Service) firstRows(ids []catalog.PackageID) ([]catalog.Package, error) {
+func (s *Service) firstRows(ids []catalog.PackageID, limit int) ([]catalog.Package, error) {
 	rows := []catalog.Package{}
-	for _, id := range ids[:min(len(ids), api.PlannedListed)] {
+	for _, id := range ids[:min(len(ids), limit)] {
 		p, err := s.fsm.Package(id)
 		if err != nil {
 			return nil, err
@@ -94,10 +98,4 @@ func (s *Service) firstRows(ids []catalog.PackageID) ([]catalog.Package, error) 
 		rows = append(rows, p)
 	}
 	return rows, s.prepareRows(rows)
-}
-
-// filterOf returns the conditions of a query that the catalog checks.
-func filterOf(q api.PackagesQuery) view.PackageFilter {
-	return view.PackageFilter{Product: q.Product, Version: q.Version, State: q.State, Labels: q.Labels, By: q.By,
-		Since: q.Since, Until: q.Until, BuiltBefore: q.BuiltBefore, LargerThan: q.LargerThan, Search: q.Search, DeletedSince: q.DeletedSince}
 }

@@ -20,7 +20,7 @@ func (s *Service) planDeletion(ctx context.Context, r api.PlanRequest, out *api.
 	if err := s.decideSelected(ctx, r, plan, out); err != nil {
 		return err
 	}
-	if err := s.addProtected(ctx, plan, out); err != nil {
+	if err := s.addProtected(ctx, plan, r.Listed, out); err != nil {
 		return err
 	}
 	out.Packages = append(out.Packages, plan.Removed()...)
@@ -28,11 +28,11 @@ func (s *Service) planDeletion(ctx context.Context, r api.PlanRequest, out *api.
 		return nil
 	}
 	if r.Change == api.ChangePurge {
-		if err := s.addPurgeLimits(ctx, out); err != nil {
+		if err := s.addPurgeLimits(ctx, r.Listed, out); err != nil {
 			return err
 		}
 	}
-	return s.addEffects(ctx, plan, out)
+	return s.addEffects(ctx, plan, r.Listed, out)
 }
 
 // decideSelected adds the selected packages to a plan until it removes as many as the request allows. Kept packages do not count, or
@@ -67,7 +67,7 @@ func (s *Service) decideSelected(ctx context.Context, r api.PlanRequest, plan *d
 }
 
 // addProtected describes the protected packages of a plan, whether it keeps them or not.
-func (s *Service) addProtected(ctx context.Context, plan *deletion.Plan, out *api.PackagesPlan) (err error) {
+func (s *Service) addProtected(ctx context.Context, plan *deletion.Plan, listed int, out *api.PackagesPlan) (err error) {
 	var kept []*deletion.Decision
 	var keptIDs []catalog.PackageID
 	for _, d := range plan.Decisions() {
@@ -83,7 +83,7 @@ func (s *Service) addProtected(ctx context.Context, plan *deletion.Plan, out *ap
 		}
 	}
 	out.Pinned = len(kept)
-	out.Kept, err = s.firstRows(keptIDs)
+	out.Kept, err = s.firstRows(keptIDs, listed)
 	for i := 0; err == nil && i < len(out.Kept); i++ {
 		out.Kept[i].Pin, err = plan.Reason(kept[i], access.ScopeOf(ctx))
 	}
@@ -91,14 +91,14 @@ func (s *Service) addProtected(ctx context.Context, plan *deletion.Plan, out *ap
 }
 
 // addEffects adds the space that a deletion frees, and the files that other packages lose.
-func (s *Service) addEffects(ctx context.Context, plan *deletion.Plan, out *api.PackagesPlan) error {
+func (s *Service) addEffects(ctx context.Context, plan *deletion.Plan, listed int, out *api.PackagesPlan) error {
 	freed, shared, err := s.fsm.FreedBy(ctx, out.Packages)
 	if err != nil {
 		return err
 	}
 	losses := plan.Needs().Losses()
 	out.Freed, out.Shared, out.Harmed = freed.Bytes, shared.Bytes, len(losses)
-	for _, l := range losses[:min(len(losses), api.PlannedListed)] {
+	for _, l := range losses[:min(len(losses), listed)] {
 		p, err := s.fsm.Package(l.Package)
 		if err != nil {
 			return err

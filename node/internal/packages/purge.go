@@ -16,7 +16,7 @@ import (
 const sharersListed = 10
 
 // addPurgeLimits describes the copies that the purge of a plan leaves, and those that it erases only later.
-func (s *Service) addPurgeLimits(ctx context.Context, out *api.PackagesPlan) error {
+func (s *Service) addPurgeLimits(ctx context.Context, listed int, out *api.PackagesPlan) error {
 	out.Bucket = render.PurgeInBucket(s.fsm.Bucket(), s.fsm.FrozenFor(), s.fsm.Alarms())
 	out.Upstreams = s.upstreamWarning(ctx)
 	shared, err := s.fsm.SharedFiles(ctx, out.Packages)
@@ -29,7 +29,7 @@ func (s *Service) addPurgeLimits(ctx context.Context, out *api.PackagesPlan) err
 		purged[id] = true
 	}
 	readable := s.fsm.Within(access.ScopeOf(ctx))
-	for _, f := range shared[:min(len(shared), api.PlannedListed)] {
+	for _, f := range shared[:min(len(shared), listed)] {
 		file, err := s.fsm.FileWith(f.Package, f.Digest)
 		if err != nil {
 			return err

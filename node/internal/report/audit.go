@@ -14,29 +14,46 @@ import (
 // auditTimeout is how long a member may take to read its audit log.
 const auditTimeout = 3 * time.Second
 
-// AuditLog returns the newest entries from the audit logs of all members, at most limit.
-func (r *Reporter) AuditLog(ctx context.Context, limit int) (api.AuditPage, error) {
-	page := api.AuditPage{Entries: []audit.Entry{}}
+// AuditLog returns a page of the audit logs of all members, newest first.
+func (r *Reporter) AuditLog(ctx context.Context, q api.AuditQuery) (api.AuditPage, error) {
+	page := api.AuditPage{Entries: []audit.Entry{}, Unasked: map[string]string{}}
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
+	asked := api.AuditQuery{Before: q.Before, Limit: min(q.Limit+1, api.MaxAudit)} // one more shows whether there is a next page
+	isTooNew := func(e audit.Entry) bool { return !q.Before.IsZero() && !e.Time.Before(q.Before) }
 	for a := range members.Ask(ctx, r.fsm.Members(), func(ctx context.Context, m catalog.Member) ([]audit.Entry, error) {
 		if m.ID == r.self {
-			return r.OwnAuditLog(limit)
+			return r.OwnAuditLog(asked)
 		}
-		return r.peers.Audit(ctx, r.members.AddrOf(m), limit)
+		return r.peers.Audit(ctx, r.members.AddrOf(m), asked)
 	}) {
-		if a.Err != nil {
-			if page.Unasked == nil {
-				page.Unasked = map[string]string{}
-			}
+		switch {
+		case a.Err != nil:
 			page.Unasked[a.Member.Name] = catalog.Text(a.Err)
+		case slices.ContainsFunc(a.Value, isTooNew):
+			page.Unasked[a.Member.Name] = "its version of symkeep can only list its newest entries"
 		}
-		page.Entries = append(page.Entries, a.Value...)
+		page.Entries = append(page.Entries, slices.DeleteFunc(a.Value, isTooNew)...)
 	}
 	slices.SortStableFunc(page.Entries, func(a, b audit.Entry) int { return b.Time.Compare(a.Time) })
-	page.Entries = page.Entries[:min(len(page.Entries), limit)]
+	if len(page.Entries) >= asked.Limit {
+		page.Entries, page.Next = firstEntries(page.Entries, q.Limit)
+	}
 	return page, nil
 }
 
-// OwnAuditLog returns the newest entries of the audit log of this node.
-func (r *Reporter) OwnAuditLog(limit int) ([]audit.Entry, error) { return r.cfg.Audit.Latest(limit) }
+// firstEntries returns at most limit entries, and the time below which the others follow. Entries with the same time stay on one page,
+// unless they fill it.
+func firstEntries(all []audit.Entry, limit int) (first []audit.Entry, next time.Time) {
+	omitted := all[min(limit, len(all)-1)].Time
+	end := slices.IndexFunc(all, func(e audit.Entry) bool { return e.Time.Equal(omitted) })
+	if end == 0 {
+		end = limit
+	}
+	return all[:end], all[end-1].Time
+}
+
+// OwnAuditLog returns a page of the audit log of this node.
+func (r *Reporter) OwnAuditLog(q api.AuditQuery) ([]audit.Entry, error) {
+	return r.cfg.Audit.Latest(q.Before, q.Limit)
+}

@@ -18,12 +18,6 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// Key prefixes in schema.BucketReleases, from feature level 17 on.
-const (
-	recordPrefix = "r"
-	taggedPrefix = "t"
-)
-
 // A Version identifies a version of a product in all its spellings.
 type Version struct{ Product, Key string }
 
@@ -33,7 +27,7 @@ func VersionOf(p catalog.Package) Version {
 }
 
 // RecordKey returns the key of the version's catalog.PinnedRelease.
-func (v Version) RecordKey() []byte { return schema.ReleaseKey(recordPrefix, v.Product, v.Key) }
+func (v Version) RecordKey() []byte { return schema.ReleaseKey(schema.ReleasePin, v.Product, v.Key) }
 
 // TaggedKey returns the key of a package in the index of tagged packages, or nil if it does not belong there.
 func TaggedKey(p catalog.Package) []byte {
@@ -41,16 +35,18 @@ func TaggedKey(p catalog.Package) []byte {
 		return nil
 	}
 	v := VersionOf(p)
-	return append(schema.ReleaseKey(taggedPrefix, v.Product, v.Key), p.ID...)
+	return append(schema.ReleaseKey(schema.ReleaseTagged, v.Product, v.Key), p.ID...)
 }
 
 // IsTaggedKey reports whether a key of schema.BucketReleases belongs to the index of tagged packages.
-func IsTaggedKey(key []byte) bool { return bytes.HasPrefix(key, schema.ReleaseKey(taggedPrefix)) }
+func IsTaggedKey(key []byte) bool {
+	return bytes.HasPrefix(key, schema.ReleaseKey(schema.ReleaseTagged))
+}
 
 // Load returns the pinned release of a version. It requires feature level 17.
 func (v Version) Load(tx *bolt.Tx, policy Policy) catalog.PinnedRelease {
 	var tagged []catalog.Package
-	prefix := schema.ReleaseKey(taggedPrefix, v.Product, v.Key)
+	prefix := schema.ReleaseKey(schema.ReleaseTagged, v.Product, v.Key)
 	c := tx.Bucket(schema.BucketReleases).Cursor()
 	for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
 		row := tx.Bucket(schema.BucketPackages).Get(k[len(prefix):])

@@ -86,6 +86,18 @@ func (r *Reader) SeriesOf(g Group) []Series {
 	return r.splitGuests(packages, g.list(kindGuests))
 }
 
+// SeriesOfAny returns the packages that have a row in any of some groups or wide tiers. It ignores whether the rows are restricted.
+func (r *Reader) SeriesOfAny(groups []Group, tiers []Tier) []Series {
+	packages := set{}
+	for _, g := range groups {
+		r.loadGroup(packages, g, kindGroup)
+	}
+	for _, t := range tiers {
+		r.load(packages, t.list(kindTier))
+	}
+	return r.split(packages)
+}
+
 // oldestVariants is like SeriesOf, but may omit a package if each of its rows repeats a row of an older package of its class.
 func (r *Reader) oldestVariants(g Group) []Series {
 	return r.variants(g, func(s Series) int { return s.start })

@@ -119,14 +119,18 @@ func (w *Writer) indexPackage(p *schema.PackageRow) {
 		member.VerdictIndex = p.VerdictIndex
 	}
 	at, known := w.r.findPosition([]byte(p.ID))
+	if !known {
+		at = w.assignPosition(p)
+	}
+	if p.Pin != "" || !known && w.hasPinnableVersion(p) {
+		w.addTo(pinnableList, at)
+	}
 	if known {
 		unchanged := w.seriesAt(at).class.encode() == class.encode() && w.r.member(at) == member
 		if unchanged {
 			return
 		}
 		w.leaveSeries(at)
-	} else {
-		at = w.assignPosition(p)
 	}
 	w.put(at.memberKey(), append(binary.BigEndian.AppendUint64(nil, member.VerdictIndex), member.ID...))
 	series := w.seriesFor(class, member, at.number)
@@ -150,6 +154,7 @@ func (w *Writer) removePackage(id catalog.PackageID) {
 		return
 	}
 	w.leaveSeries(at)
+	w.removeFrom(pinnableList, at)
 	w.delete(at.memberKey())
 	w.delete(positionKey([]byte(id)))
 	delete(w.r.positions, id)

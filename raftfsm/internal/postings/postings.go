@@ -27,7 +27,7 @@ import (
 )
 
 // version identifies the layout and meaning of the rows. After a change, increase it, and nodes rebuild the index.
-const version = 2
+const version = 3
 
 var (
 	rowsBucket   = []byte("postings")
@@ -37,18 +37,20 @@ var (
 
 // The first byte of each key in rowsBucket.
 const (
-	kindPosition  = 'p' // package ID to product and position
-	kindMember    = 'm' // product and position to package ID
-	kindSeries    = 's'
-	kindVersion   = 'n' // version number to package ID
-	kindGroup     = 'g' // packages with a row in a group
-	kindVariant   = 'v' // packages with a certain variant of that row
-	kindOther     = 'o' // packages with a row that no variant list covers
-	kindGuests    = 'x' // packages whose rows in a group or tier are all restricted
-	kindSource    = 'f' // packages with a source path
-	kindTier      = 't' // packages with a row in a tier
-	kindDebugInfo = 'd' // those of them whose file has debug info
-	kindTierRow   = 'r' // tier and package to file and digest
+	kindPosition        = 'p' // package ID to product and position
+	kindMember          = 'm' // product and position to package ID
+	kindSeries          = 's'
+	kindVersion         = 'n' // version number to package ID
+	kindPinnable        = 'k' // packages that may be pinned
+	kindPinnableVersion = 'K' // all packages of a version are among those
+	kindGroup           = 'g' // packages with a row in a group
+	kindVariant         = 'v' // packages with a certain variant of that row
+	kindOther           = 'o' // packages with a row that no variant list covers
+	kindGuests          = 'x' // packages whose rows in a group or tier are all restricted
+	kindSource          = 'f' // packages with a source path
+	kindTier            = 't' // packages with a row in a tier
+	kindDebugInfo       = 'd' // those of them whose file has debug info
+	kindTierRow         = 'r' // tier and package to file and digest
 )
 
 // A status says which catalog the index belongs to, and how much of it is indexed.

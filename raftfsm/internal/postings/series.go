@@ -56,6 +56,12 @@ func (s Series) First() Member { return s.at(s.start) }
 // Last returns the newest package. The series must not be empty.
 func (s Series) Last() Member { return s.at(s.end - 1) }
 
+// Len returns the number of packages.
+func (s Series) Len() int { return s.numbers.countBelow(s.end) - s.numbers.countBelow(s.start) }
+
+// WithoutLast returns the series without its newest package.
+func (s Series) WithoutLast() Series { return s.slice(s.start, s.end-1) }
+
 // Rest returns the series without its first package.
 func (s Series) Rest() Series { return s.slice(s.start+1, s.end) }
 

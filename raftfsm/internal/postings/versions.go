@@ -38,5 +38,6 @@ func versionRowKey(p *schema.PackageRow) []byte {
 func (w *Writer) PackageDeleted(p *schema.PackageRow) {
 	if w.covers(schema.BucketPackages, []byte(p.ID)) {
 		w.delete(versionRowKey(p))
+		w.unmarkIfEmpty(p.Product, catalog.VersionKey(p.Product, p.Version))
 	}
 }

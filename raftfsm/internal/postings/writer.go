@@ -64,6 +64,9 @@ func hasTier(bucket, key []byte) bool {
 
 // RowWritten must be called after a row of any table was written.
 func (w *Writer) RowWritten(bucket, key, value []byte, placement table.Placement) {
+	if bytes.Equal(bucket, schema.BucketReleases) {
+		w.releaseRowWritten(key)
+	}
 	if hasTier(bucket, key) {
 		mayAddDigest := placement.StartsGroup || !placement.InLastBlock
 		if w.r.IsWide(TierOf(key)) { // Build indexes a tier as a whole, so this includes rows that it has not passed

@@ -64,14 +64,18 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	if err := s.noteOtherCommits(ctx, &r, &selected.version); err != nil {
 		return api.Release{}, err
 	}
-	err = s.addPackages(&r, selected.pushes)
+	listed := selected.pushes
+	if !q.AllPackages {
+		listed = listed[max(0, len(listed)-pageRows):]
+	}
+	r.TotalPackages, r.MorePackages = len(selected.pushes), len(listed) < len(selected.pushes)
+	err = s.addPackages(&r, listed)
 	return r, err
 }
 
 func (s *Service) addPackages(r *api.Release, pushes []*push) error {
-	r.MorePackages = len(pushes) > pageRows
 	pins := s.pins()
-	for _, e := range slices.Backward(pushes[max(0, len(pushes)-pageRows):]) {
+	for _, e := range slices.Backward(pushes) {
 		p, err := s.fsm.Package(e.id)
 		if err == nil {
 			p.Platforms, err = Platforms(s.fsm, p)

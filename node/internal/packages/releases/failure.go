@@ -162,6 +162,7 @@ func (s *Service) unfixedPushes(ctx context.Context) (api.UnfixedFailures, error
 	if err != nil {
 		return out, err
 	}
+	out.Total = len(open)
 	if out.More = len(open) > maxFailures; out.More {
 		urgent := slices.DeleteFunc(slices.Clone(open), func(f openFailure) bool { return !f.needsAction })
 		others := slices.DeleteFunc(open, func(f openFailure) bool { return f.needsAction })

@@ -36,7 +36,7 @@ type Service struct {
 
 // New returns a Service.
 func New(fsm *raftfsm.FSM, c cluster.Client, auditLog *audit.Log, log *slog.Logger) *Service {
-	return &Service{fsm: fsm, cluster: c, audit: auditLog, log: log, uses: uses{packages: map[catalog.PackageID]bool{}}}
+	return &Service{fsm: fsm, cluster: c, audit: auditLog, log: log, uses: uses{packages: map[catalog.PackageID]bool{}, added: make(chan struct{}, 1)}}
 }
 
 // ShowRetention returns the rules of the cluster, and the last and the next round.

@@ -120,7 +120,7 @@ func TestRoundsAreRecorded(t *testing.T) {
 		}
 		stop()
 		running.Wait()
-		entries, err := h.audit.Latest(10)
+		entries, err := h.audit.Latest(time.Time{}, 10)
 		if err != nil || len(entries) != 1 || entries[0].Object != string(old) || !strings.Contains(string(entries[0].Details), `"rule":"last=1"`) {
 			t.Errorf("audit log = %+v, %v, want the deletion of %s with its rule", entries, err, old)
 		}

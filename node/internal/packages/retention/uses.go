@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	reportEvery = 10 * time.Minute
-	reportGap   = 12 * time.Hour // a package is reported again only after this time, so that busy packages cause few commands
-	maxUses     = 100_000        // packages in one report; further ones are not reported
+	reportDelay = 5 * time.Second  // lets one command report all packages of a debugging session
+	retryDelay  = 10 * time.Minute // after a report has failed
+	maxUses     = 100_000          // packages in one report; further ones are not reported
 )
 
 // uses are the packages from which debuggers have fetched files through this node since the last report.
 type uses struct {
 	mu       sync.RWMutex
 	packages map[catalog.PackageID]bool
+	added    chan struct{} // capacity 1
 }
 
 // Used records that a debugger fetches a file of a package. It is called for each request.
@@ -34,6 +35,10 @@ func (s *Service) Used(id catalog.PackageID) {
 	s.uses.mu.Lock()
 	defer s.uses.mu.Unlock()
 	s.uses.packages[id] = true
+	select {
+	case s.uses.added <- struct{}{}:
+	default:
+	}
 }
 
 // removeAll removes and returns all packages.
@@ -45,18 +50,26 @@ func (u *uses) removeAll() map[catalog.PackageID]bool {
 	return taken
 }
 
-// RunUses regularly reports used packages to the catalog until ctx ends.
+// RunUses reports used packages to the catalog until ctx ends.
 func (s *Service) RunUses(ctx context.Context) error {
-	for sleep.For(ctx, reportEvery) {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.uses.added:
+		}
+		if !sleep.For(ctx, reportDelay) {
+			return nil
+		}
 		if err := s.reportUses(ctx); err != nil && ctx.Err() == nil {
 			s.log.Warn("could not report package usage, will retry", "err", err)
+			sleep.For(ctx, retryDelay)
 		}
 	}
-	return nil
 }
 
 func (s *Service) reportUses(ctx context.Context) error {
-	recent := s.fsm.ClusterTime() - catalog.ClusterTime(reportGap.Milliseconds())
+	recent := s.fsm.ClusterTime() - catalog.ClusterTime(catalog.UseInterval.Milliseconds())
 	var used []catalog.PackageID
 	for id := range s.uses.removeAll() {
 		if p, err := s.fsm.Package(id); err == nil && (p.Used == 0 || p.Used < recent) {

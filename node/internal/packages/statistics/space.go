@@ -14,7 +14,6 @@ import (
 
 const (
 	filesAtOnce = 256    // files that are read at a time, which takes about a millisecond
-	listed      = 1000   // maximum length of the lists of products and of branches
 	maxGroups   = 10_000 // maximum number of branches of a product, and of months, which a wrong clock can increase
 )
 
@@ -109,6 +108,8 @@ func (c *Counter) countSpace(ctx context.Context) (*spaceCount, error) {
 		return nil
 	})
 	n.addProduct(product, branches)
+	sortLargestFirst(n.products)
+	sortLargestFirst(n.branches)
 	n.months = months.list(func(month string, p *api.UsagePart) { p.Month = month })
 	slices.SortFunc(n.months, func(a, b api.UsagePart) int { return cmp.Compare(b.Month, a.Month) })
 	return n, err
@@ -139,16 +140,14 @@ func (n *spaceCount) addProduct(name string, branches groups) {
 		all.packages += b.packages
 		all.share.Add(b.share)
 	}
-	n.products = largest(append(n.products, all.part(func(p *api.UsagePart) { p.Product = name })))
-	n.branches = largest(append(n.branches, branches.list(func(branch string, p *api.UsagePart) { p.Product, p.Branch = name, branch })...))
+	n.products = append(n.products, all.part(func(p *api.UsagePart) { p.Product = name }))
+	n.branches = append(n.branches, branches.list(func(branch string, p *api.UsagePart) { p.Product, p.Branch = name, branch })...)
 }
 
-// largest sorts parts by size, and removes the smallest if there are too many.
-func largest(parts []api.UsagePart) []api.UsagePart {
+func sortLargestFirst(parts []api.UsagePart) {
 	slices.SortFunc(parts, func(a, b api.UsagePart) int {
 		return cmp.Or(cmp.Compare(b.Stored, a.Stored), cmp.Compare(a.Product, b.Product), cmp.Compare(a.Branch, b.Branch))
 	})
-	return parts[:min(len(parts), listed)]
 }
 
 // groups are sums over packages, by the name of their branch or month.

@@ -30,7 +30,6 @@ const (
 	fileLimit       = 20 // files with the key, if there is one query
 	fileLimitOfMany = 5  // files with each key, if there are several queries
 	findingLimit    = 10 // errors shown of each file
-	idLimit         = 8  // keys that an id without a name can mean, per kind
 	similarLimit    = 5  // similar keys
 	waitingLimit    = 5  // files with the same name in packages without a verdict
 )
@@ -287,7 +286,7 @@ func (f *finder) addFile(q *question, k symid.Key, c catalog.Candidate, selected
 
 // keysWithID returns keys of a kind whose id begins with prefix.
 func (f *finder) keysWithID(kind symid.Kind, prefix string) ([]symid.Key, error) {
-	indexed, err := f.fsm.WithID(kind, prefix, idLimit)
+	indexed, err := f.fsm.WithID(kind, prefix, view.MaxKeysOfID)
 	if err != nil {
 		return nil, err
 	}

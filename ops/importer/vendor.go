@@ -53,30 +53,56 @@ type cachedNames struct {
 }
 
 // findCachedNames examines all loose files of the share, including those that earlier runs have imported.
-func (im *importer) findCachedNames(ctx context.Context) (cachedNames, error) {
-	cached, withLines := map[string]bool{}, map[string]bool{}
+func (im *importer) findCachedNames(ctx context.Context) (found cachedNames, err error) {
+	hasLines := im.unpublishedNames()
+	if len(hasLines) == 0 {
+		return found, nil
+	}
+	upstreams, _ := ops.Ask(ctx, &im.servers, (*api.Client).Upstreams) // only operators may see which names are public
+	for _, stem := range slices.Sorted(maps.Keys(hasLines)) {
+		switch {
+		case upstreams.PublicNames.Contains(stem), runtimes.IsWindowsName(stem):
+		case hasLines[stem]:
+			found.WithLines = append(found.WithLines, stem)
+		default:
+			found.Names = append(found.Names, stem)
+		}
+	}
+	if found.Names, err = im.withoutPushedNames(ctx, found.Names); err != nil {
+		return cachedNames{}, err
+	}
+	if len(found.Names) == 0 && len(im.published) == 0 { // nothing suggests a cache in a store that has no transactions at all
+		return cachedNames{}, nil
+	}
+	found.Command, err = publicCommand(found.Names)
+	return found, err
+}
+
+// unpublishedNames returns the stems that are stored by key, but that no transaction lists. The values say whether any loose file with
+// that name, or the PDB of such a file, has source lines.
+func (im *importer) unpublishedNames() map[string]bool {
+	var uses []nameUse
 	for _, r := range im.loose.packages {
-		if !im.isOfShare(r) {
+		if im.isOfShare(r) {
+			uses = slices.AppendSeq(uses, maps.Keys(r.names))
+		}
+	}
+	withLines := map[string]bool{}
+	for _, use := range uses {
+		withLines[use.stem] = withLines[use.stem] || use.hasLines
+	}
+	found := map[string]bool{}
+	for _, use := range uses {
+		if !use.keyed || containsStem(im.published, use.stem) || containsStem(im.published, use.debugStem) {
 			continue
 		}
-		for use := range r.names {
-			withLines[use.stem] = withLines[use.stem] || use.hasLines
+		hasLines := containsStem(withLines, use.stem) || containsStem(withLines, use.debugStem)
+		for _, stem := range []string{use.stem, use.debugStem} {
+			found[stem] = found[stem] || hasLines
 		}
 	}
-	isPublished := func(stem string) bool { return containsStem(im.published, stem) }
-	for _, r := range im.loose.packages {
-		for use := range r.names {
-			if !im.isOfShare(r) || !use.keyed || isPublished(use.stem) || isPublished(use.debugStem) {
-				continue
-			}
-			hasLines := containsStem(withLines, use.stem) || containsStem(withLines, use.debugStem)
-			for _, stem := range []string{use.stem, use.debugStem} {
-				cached[stem] = cached[stem] || hasLines
-			}
-		}
-	}
-	maps.DeleteFunc(cached, func(stem string, _ bool) bool { return stem == "" || runtimes.IsWindowsName(stem) })
-	return im.sortCachedNames(ctx, cached)
+	delete(found, "")
+	return found
 }
 
 // containsStem reports whether a set has a stem in either of its meanings, such as winspool.drv and winspool.
@@ -84,26 +110,30 @@ func containsStem(set map[string]bool, stem string) bool {
 	return stem != "" && slices.ContainsFunc(catalog.Stems(stem), func(s string) bool { return set[s] })
 }
 
-// sortCachedNames splits stems by whether their files have source lines, and omits those that are already public.
-func (im *importer) sortCachedNames(ctx context.Context, hasLines map[string]bool) (found cachedNames, err error) {
-	if len(hasLines) == 0 {
-		return found, nil
+// unusedID belongs to no build, so a search for it lists the newest builds of a name.
+const unusedID = "000000000000000000000000000000011"
+
+// withoutPushedNames removes the stems for which a build has recently pushed a PDB. Debuggers cache the team's own files too.
+func (im *importer) withoutPushedNames(ctx context.Context, stems []string) (rest []string, err error) {
+	isPushed := func(build api.NearMiss) bool {
+		return build.Relation == api.OtherID && im.loose.packages[build.Package] == nil
 	}
-	upstreams, _ := ops.Ask(ctx, &im.servers, (*api.Client).Upstreams) // only operators may see which names are public
-	for _, stem := range slices.Sorted(maps.Keys(hasLines)) {
-		switch {
-		case upstreams.PublicNames.Contains(stem):
-		case hasLines[stem]:
-			found.WithLines = append(found.WithLines, stem)
-		default:
-			found.Names = append(found.Names, stem)
+	for chunk := range slices.Chunk(stems, api.MaxFindQueries) {
+		var queries []api.FindQuery
+		for _, stem := range chunk {
+			queries = append(queries, api.FindQuery{Q: unusedID, Name: stem + ".pdb"})
+		}
+		answers, err := ops.Send(ctx, &im.servers, (*api.Client).FindAll, queries)
+		if err != nil {
+			return nil, fmt.Errorf("cannot check which imported names may be a vendor's: %w", err)
+		}
+		for i, answer := range answers {
+			if !slices.ContainsFunc(answer.Near, isPushed) {
+				rest = append(rest, chunk[i])
+			}
 		}
 	}
-	if len(found.Names) == 0 && len(im.published) == 0 { // nothing suggests a cache in a store that has no transactions at all
-		return cachedNames{}, nil
-	}
-	found.Command, err = publicCommand(found.Names)
-	return found, err
+	return rest, nil
 }
 
 // maxNamesInCommand keeps a command short enough to review.

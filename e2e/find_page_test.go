@@ -52,7 +52,8 @@ func TestFindPage(t *testing.T) {
 	evaluate[bool](tab, `document.querySelector("#stacks ~ h2").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("crash-dump.png")
 	e.push(t, 0, "shop", "libshop.so")
-	tab.do("look again", chromedp.Reload(), chromedp.WaitVisible(".message.good"))
+	tab.do("look again", chromedp.Reload(), chromedp.WaitVisible(".message.good"), shows("#outdated", "libshop.so"))
+	tab.do("drop the dump again", drop(core), chromedp.WaitNotPresent("#outdated"))
 	if stack := tab.text("#stacks"); !strings.Contains(stack, "lib.c:2") {
 		t.Errorf("the stack has no line of the library that was pushed since:\n%s", stack)
 	}

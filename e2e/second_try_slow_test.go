@@ -20,6 +20,8 @@ func TestEverySecondTry(t *testing.T) {
 	t.Run("reloaded crash", func(t *testing.T) { o.in(t).reloadCrash() })
 	t.Run("crash message", func(t *testing.T) { o.in(t).keepCrashMessage() })
 	t.Run("upload", func(t *testing.T) { o.in(t).interruptUpload() })
+	t.Run("verdict", func(t *testing.T) { o.in(t).awaitVerdict() })
+	t.Run("paused", func(t *testing.T) { o.in(t).resumeUpdates() })
 	t.Run("pins", func(t *testing.T) { o.in(t).unpinAndPin() })
 	t.Run("restore", func(t *testing.T) { o.in(t).restoreLater() })
 	t.Run("ignore", func(t *testing.T) { o.in(t).ignoreMisses() })
@@ -111,6 +113,32 @@ func (o admin) interruptUpload() {
 	o.do("the login has ended", upload, shows("#failure", "Your login has ended"))
 	o.logInAgain()
 	o.do("upload again", upload, shows("#verdict", "Good."))
+}
+
+// awaitVerdict types on the page of an open package while its push finishes.
+func (o admin) awaitVerdict() {
+	const start = `(async () => {
+		const {package: id} = await call("POST", "", {idempotency_key: key, product: "slow", version: "1"});
+		await send("/" + id + "/archives/build", tar([{path: "slow.so.sym", file: new Blob([%q])}]));
+		return id;
+	})()`
+	o.do("open the Upload page, whose script starts the push", o.open("upload"))
+	id := evaluate[string](o.tab, fmt.Sprintf(start, breakpadText(60, "slow.so")), chromedp.EvalAwaitPromise)
+	o.do("start typing", o.open("packages/"+id), shows("#verdict", "has not finished"), chromedp.SendKeys("[name=q]", "half a wo"),
+		script(`callAPI("POST", "/packages/`+id+`/commit", {body: '{"files": 1}'})`))
+	o.do("the whole page follows", shows("#verdict", "Good."), shows("#files", "Download"), holds(`document.activeElement.value === "half a wo"`))
+	o.endLogin()
+	o.do("a download needs the login", chromedp.Click(`//a[.="Download as zip"]`), shows("#failure", "Nothing was downloaded"))
+	o.logInAgain()
+}
+
+// resumeUpdates simulates a computer that wakes up after an hour, and whose first request is slow.
+func (o admin) resumeUpdates() {
+	const sleep = `var now = Date.now, send = XMLHttpRequest.prototype.send;
+		Date.now = () => now() + 3600e3;
+		XMLHttpRequest.prototype.send = function () { window.wake = () => { Date.now = now; XMLHttpRequest.prototype.send = send; this.send(); }; }`
+	o.do("sleep", o.open("cluster"), script(sleep), shows("#stale", "Updates were paused"), chromedp.WaitNotVisible("#cluster .message.good"))
+	o.do("wake up", script("wake()"), shows("#cluster .message.good", "healthy"), chromedp.WaitNotVisible("#stale"))
 }
 
 func (o admin) unpinAndPin() {

@@ -112,10 +112,14 @@ func (o admin) outliveLogin() {
 	const urlField = `[action$="/address"] [name=url]`
 	save := chromedp.Click(`[action$="/address"] button`)
 	o.do("edit the URL", o.open("cluster"), chromedp.Click(`//summary[.="Change the URL"]`), chromedp.SetValue(urlField, o.node.url()+"/ui/cluster#settings"))
+	o.do("watch the security policy", script(`window.violations = []; addEventListener("securitypolicyviolation", (e) => violations.push(e.violatedDirective))`))
 	o.endLogin()
 	o.do("the page notices", save, shows("#failure", "Your login has ended"), shows("#stale", "Your login has ended"),
 		chromedp.WaitNotVisible("#cluster .message.good"))
 	o.logInAgain()
 	o.do("the page recovers", chromedp.WaitNotVisible("#stale"), shows("#cluster .message.good", "healthy"))
+	if violations := evaluate[[]string](o.tab, "violations"); len(violations) > 0 {
+		o.Errorf("updating the page violates the content security policy: %q", violations)
+	}
 	o.do("the form has kept its input", save, shows(".notice.good", "Saved the cluster URL "+o.node.url()+"."))
 }

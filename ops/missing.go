@@ -175,8 +175,8 @@ func missingIgnore(env Env) *cobra.Command {
 		Short: "hide files from the list of missing symbols",
 		Long: "Hide files from `symkeep missing`, such as third-party drivers that will never have symbols. The\n" +
 			"setting applies to the whole cluster. Without arguments, the command lists the current patterns.\n\n" +
-			"Patterns are case-insensitive, and * is a wildcard. Requests without a file name are matched by\n" +
-			"their ID.",
+			"Patterns are case-insensitive, and * is a wildcard. To hide a single build, pass its ID, or at\n" +
+			"least the first 8 digits.",
 		Example: "  symkeep missing ignore 'nvidia*.pdb' ntdll.pdb\n" +
 			"  symkeep missing ignore --remove ntdll.pdb\n" +
 			"  symkeep missing ignore",

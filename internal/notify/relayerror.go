@@ -110,7 +110,7 @@ func (r *Relay) adviceOnAnswer(err error) string {
 	case answered(err, loginNeeded) && r.user == "":
 		return "add a user to --smtp-url and set --smtp-password-file, or configure the relay to accept email from this host"
 	case answered(err, foreignSender), errors.Is(err, errSender) && isRefusal(err):
-		return "set a sender that the relay allows, with `symkeep cluster mail set --from ADDRESS`"
+		return "set a sender that the relay allows, " + render.AdviceChangeSender.Text()
 	}
 	return ""
 }

@@ -36,10 +36,12 @@ var (
 	AdviceFindCause    = newAdvice("find the cause with symkeep package show %s, then run symkeep package retry %s",
 		"find the cause on the package's page, then click Retry validation there")
 	AdviceUndelete     = newAdvice("run symkeep package undelete %s to restore it", "click Undelete on the package's page to restore it")
+	AdviceRestore      = newAdvice("Run `symkeep package undelete %s`", "Click Undelete on the package's page")
 	AdviceSeeFindings  = newAdvice("to see all findings, run symkeep package show %s", "the package's page lists all findings")
 	AdviceCheckSimilar = newAdvice("the similar file: symkeep package show %s", "the similar file")
 	AdviceSeeErrors    = newAdvice("Run `symkeep package show %s` to see the errors", "Open the package to see the errors")
 	AdviceRetry        = newAdvice("Run `symkeep package retry %s`", "Click Retry validation on the package's page")
+	AdvicePinReleases  = newAdvice("pin shipped releases with `symkeep package pin PRODUCT VERSION`", "pin shipped releases on their pages under Releases")
 	AdviceUnpinDelete  = newAdvice("run `symkeep package unpin %s` and then `symkeep package delete %s` with the pusher role",
 		"click Unpin and then Delete on the package's page, which needs the pusher role")
 	AdviceDelete       = newAdvice("run `symkeep package delete %s` with the pusher role", "click Delete on the package's page, which needs the pusher role")
@@ -61,9 +63,16 @@ var (
 		"enter your company's names under “Names to block”, with a pattern such as `acme*`")
 	AdviceAddUpstream = newAdvice("add the vendor's symbol server with symkeep upstream add", "an operator can add the vendor's symbol server on the Cluster page")
 
-	// The catalog cannot import this package, so its errors spell these out.
+	AdviceChangeSender = newAdvice("with `symkeep cluster mail set --from ADDRESS`", "in the Sender field")
+	AdviceAddMicrosoft = newAdvice("run `symkeep upstream add microsoft --never 'YOUR-NAMES*'`", "add the public server `microsoft` on the Cluster page")
+	adviceAddDebian    = newAdvice("run `symkeep upstream add debian`", "add the public server `debian` on the Cluster page")
+)
+
+// The catalog cannot import this package, so its errors spell this advice out.
+var (
 	_ = newAdvice("run `symkeep cluster mail set --from ADDRESS`", "enter one in the Sender field")
 	_ = newAdvice("remove --product and --branch", "clear the Products and Branches fields")
+	_ = newAdvice("unpin it first with symkeep package unpin", "click Unpin on its page first")
 )
 
 // Text returns the terminal form of the advice, with the arguments filled in.

@@ -35,3 +35,10 @@ func TestCatalogErrorsNameFields(t *testing.T) {
 		}
 	}
 }
+
+func TestPinErrorNamesButton(t *testing.T) {
+	err := catalog.CheckUnpinned("01JD3Z", "pinned by ann")
+	if got := render.ForPage(err.Error()); !strings.HasSuffix(got, "click Unpin on its page first") {
+		t.Errorf("ForPage(%q) = %q, want advice about the Unpin button", err, got)
+	}
+}

@@ -14,17 +14,17 @@ import (
 type vendor struct {
 	system   string
 	upstream []string // names of presets
-	flags    string
-	other    string // follows the command
+	add      Advice
+	other    string // follows the advice
 	has      func(name, key string) bool
 }
 
 var vendors = []vendor{
-	{"Windows", []string{"microsoft"}, " --never 'YOUR-NAMES*'", "", func(name, _ string) bool {
+	{"Windows", []string{"microsoft"}, AdviceAddMicrosoft, "", func(name, _ string) bool {
 		return slices.Contains([]string{".dll", ".exe", ".drv", ".sys"}, path.Ext(name))
 	}},
 	// The libraries of Android have no public server, and no version in their names.
-	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, "", " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name, key string) bool {
+	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, adviceAddDebian, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name, key string) bool {
 		return strings.Contains(key, "buildid") && (strings.Contains(name, ".so.") || strings.Contains(name, "-2."))
 	}},
 }
@@ -45,7 +45,7 @@ func UpstreamsToAdd(modules []Lookup) (advice []string) {
 			}
 		}
 		if len(names) > 0 {
-			advice = append(advice, "for "+Count(len(names), v.system+" module")+", run `symkeep upstream add "+v.upstream[0]+v.flags+"`"+v.other)
+			advice = append(advice, "for "+Count(len(names), v.system+" module")+", "+v.add.Text()+v.other)
 		}
 	}
 	return advice

@@ -65,24 +65,34 @@ function hideFailure() {
   document.getElementById("failure").hidden = true;
 }
 
-// A form is only posted after checkLogin, because its input would be lost on the way to the login or to the browser's error page.
-let checkedForm = null;
+// afterLoginCheck postpones the default action of an event until checkLogin has passed. repeat must dispatch the event again.
 let isChecking = false;
-addEventListener("submit", async (event) => {
-  const {target: form, submitter} = event;
-  const isPost = (submitter?.formMethod || form.method) === "post";
-  if (event.defaultPrevented || !isPost || form === checkedForm || "noLogin" in form.dataset) return;
+let isRepeating = false;
+async function afterLoginCheck(event, repeat, consequence) {
+  if (event.defaultPrevented || isRepeating) return;
   event.preventDefault();
   if (isChecking) return; // a double click
   isChecking = true;
   try {
     await checkLogin();
     hideFailure();
-    checkedForm = form;
-    form.requestSubmit(submitter);
+    isRepeating = true;
+    repeat();
   } catch (error) {
-    showFailure(error, "Nothing was sent.");
+    showFailure(error, consequence);
   }
-  checkedForm = null;
-  isChecking = false;
+  isChecking = isRepeating = false;
+}
+
+// The input of a form would be lost on the way to the login or to the browser's error page.
+addEventListener("submit", (event) => {
+  const {target: form, submitter} = event;
+  const isPost = (submitter?.formMethod || form.method) === "post";
+  if (isPost && !("noLogin" in form.dataset)) afterLoginCheck(event, () => form.requestSubmit(submitter), "Nothing was sent.");
+});
+
+// The download of a package would make the browser ask for a password.
+addEventListener("click", (event) => {
+  const link = event.target.closest('a[href^="/api/v1/packages/"]');
+  if (link) afterLoginCheck(event, () => link.click(), "Nothing was downloaded.");
 });

@@ -94,11 +94,11 @@ func (j *job) adviseOnRules(scope catalog.Scope) []string {
 	if names == nil {
 		return nil
 	}
-	missing := "some callers were guessed because unwind info is missing for "
+	missing := "some callers were guessed because unwind info is missing for " + strings.Join(names, ", ")
 	if own != nil {
-		missing += render.FirstNames(own) + ": push that build first. It is also missing for "
+		missing = fmt.Sprintf("some callers were guessed because unwind info is missing for %[1]s, and for %[2]s: push the build of %[1]s first. "+
+			"If guesses remain, get the files of %[2]s", render.FirstNames(own), strings.Join(names, ", "))
 	}
-	missing += strings.Join(names, ", ")
 	if os := j.crash.System.OS; os == "Mac OS X" || os == "iOS" {
 		return []string{missing + ": Apple keeps its system libraries in the dyld shared cache rather than in files. " +
 			"For their frames, use the system's own crash report (.ips)"}
@@ -109,7 +109,7 @@ func (j *job) adviseOnRules(scope catalog.Scope) []string {
 		advice += " (`ldd` on your program prints the paths)"
 	}
 	if strings.HasPrefix(j.crash.System.OS, "Windows") {
-		advice = "an operator can run `symkeep upstream add microsoft --never 'YOUR-NAMES*'`"
+		advice = "an operator can " + render.AdviceAddMicrosoft.Text()
 	}
 	if scope.LacksSystem() {
 		advice = askForSystem + ". If that does not help, " + advice

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 )
 
 func (c *checker) listBaselines(baselines []*release) {
@@ -110,7 +111,7 @@ func (c *checker) reportMissing(missing []*program) {
 // deleted turns a gap into the one for a program whose package is in the trash.
 func (x gap) deleted(g *program) gap {
 	x.kind, x.pkg = api.GapDeleted, g.main.from.ID
-	x.text, x.next = "The package was deleted.", fmt.Sprintf("Run `symkeep package undelete %s`, or push the build again.", x.pkg)
+	x.text, x.next = "The package was deleted.", render.AdviceRestore.Text(string(x.pkg))+", or push the build again."
 	return x
 }
 

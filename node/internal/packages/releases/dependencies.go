@@ -283,7 +283,7 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 		x := gap{kind: api.GapNotPushed, platform: platform{d.System, d.Arch},
 			text: "This version ships the file, but the build that provided its symbols was deleted.", next: "Push the symbols again."}
 		if p := c.trashedProvider(d.Keys); p != nil {
-			x.next = fmt.Sprintf("Run `symkeep package undelete %s` to restore %s %s, or push the symbols again.", p.ID, p.Product, p.Version)
+			x.next = fmt.Sprintf("%s to restore %s %s, or push the symbols again.", render.AdviceRestore.Text(string(p.ID)), p.Product, p.Version)
 		}
 		command := "symkeep release dependencies " + render.CommandLine(q.Product, q.Version)
 		if len(missing) == 1 {

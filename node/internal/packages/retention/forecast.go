@@ -122,6 +122,6 @@ func lossWarnings(products []api.RetentionForecast) []string {
 	if len(unpinned) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the rules delete packages from %s, where nothing is pinned; pin shipped releases with `symkeep package pin PRODUCT VERSION`",
+	return []string{fmt.Sprintf("the rules delete packages from %s, where nothing is pinned; "+render.AdvicePinReleases.Text(),
 		render.FirstOf(unpinned, 20))}
 }

@@ -197,6 +197,7 @@ func (n *Node) apiGroups(s *symhttp.Server, served *debugger.Handler) []symhttp.
 		apiv1.Maintenance(n.memberChanges),
 		apiv1.Checks(n.reporter),
 		apiv1.Revisions(func(context.Context) (api.Revisions, error) { return cluster.Revisions(n.fsm) }),
+		apiv1.Settings(n.settingsFiles()),
 		apiv1.Policy(validation.PolicySettings{Catalog: n.fsm, Leader: n.leader, Logger: n.log}),
 		apiv1.Retention(n.retainer),
 		apiv1.Notifications(n.notifier),

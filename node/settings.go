@@ -7,9 +7,17 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/settings"
 )
 
 func (n *Node) settings() catalog.Settings { return n.fsm.Settings() }
+
+func (n *Node) settingsFiles() *settings.Service {
+	return &settings.Service{
+		Catalog: n.fsm, Cluster: n.leader, Logger: n.log, AwaitVisible: n.locator.AwaitVisible,
+		Tokens: n.tokenRegistry, Retention: n.retainer, Upstreams: n.upstreamSettings(), Backups: n.backups,
+	}
+}
 
 // settingsPoll is how often this node looks whether it has the catalog of a cluster.
 const settingsPoll = 500 * time.Millisecond

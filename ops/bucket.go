@@ -68,11 +68,11 @@ func bucketSetCommand(env Env) *cobra.Command {
 			return st, Usage("specify a URL such as s3://BUCKET/PREFIX, or --keep-local")
 		}
 		if keep != "" {
-			var l lifetime
-			if keep != "all" && (l.Set(keep) != nil || l.Duration == 0) {
-				return st, Usage("--keep-local %.32q: expected a duration such as 30d or 12h, or all", keep)
+			d, err := api.ParseKeepLocal(keep)
+			if err != nil {
+				return st, Usage("--keep-local %w", err)
 			}
-			r.KeepLocalMillis = new(l.Milliseconds())
+			r.KeepLocalMillis = new(d.Milliseconds())
 		}
 		st, err = askLong(ctx, s, func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.SetBucket(ctx, r) })
 		if err == nil && r.URL != "" && st.Chain.DisplacedBy != "" {

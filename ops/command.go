@@ -41,6 +41,7 @@ func Commands(env Env) []*cobra.Command {
 		missingCommand(env),
 		notifyCommand(env),
 		retentionCommand(env),
+		settingsCommand(env),
 		usageCommand(env),
 		fsckCommand(env),
 	}

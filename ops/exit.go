@@ -19,6 +19,7 @@ const (
 	ExitVerdict     = 3 // the package failed validation
 	ExitUnavailable = 4 // worth a retry; a stuck package too
 	ExitRefused     = 5 // authentication or permission
+	ExitDrift       = 6 // the cluster differs from a settings file
 )
 
 // An ExitError carries the exit status of an error that no sentinel stands for. A

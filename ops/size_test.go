@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"symkeep/internal/render"
+	"symkeep/internal/sys/bytesize"
 	"symkeep/ops"
 )
 
@@ -37,7 +38,7 @@ func TestParseSize(t *testing.T) {
 		{"1MiB/h", -1},
 		{"9999999TiB", -1},
 	} {
-		got, err := ops.ParseSize(tt.in)
+		got, err := bytesize.Parse(tt.in)
 		if err != nil {
 			got = -1
 		}
@@ -64,7 +65,7 @@ func FuzzParseSize(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		n, err := ops.ParseSize(s)
+		n, err := bytesize.Parse(s)
 		if err != nil || n > 1<<62 { // what Size rounds up may be too large
 			return
 		}
@@ -72,7 +73,7 @@ func FuzzParseSize(f *testing.F) {
 			t.Fatalf("ParseSize(%q) = %d, want 0 or more", s, n)
 		}
 		// What is printed is read as the same, but for its two digits.
-		again, err := ops.ParseSize(render.Size(n))
+		again, err := bytesize.Parse(render.Size(n))
 		if err != nil || math.Abs(float64(again-n)) > float64(n)/18+1 {
 			t.Fatalf("ParseSize(Size(%d)) = %d, %v, want nearly the same", n, again, err)
 		}

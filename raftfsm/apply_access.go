@@ -121,18 +121,22 @@ func (c MarkTokensUsed) apply(s *state) (any, error) {
 	return nil, nil
 }
 
-func (c PutJobRule) apply(s *state) (any, error) {
+func (c PutJobRule) validate() error {
 	if c.ID == "" || len(c.ID) > 32 {
-		return nil, fmt.Errorf("CI job rule: the ID is %d bytes long, expected 1 to 32: %w", len(c.ID), catalog.ErrInvalid)
+		return fmt.Errorf("CI job rule: the ID is %d bytes long, expected 1 to 32: %w", len(c.ID), catalog.ErrInvalid)
 	}
-	if err := c.Rule.Validate(); err != nil {
+	return c.Rule.Validate()
+}
+
+func (c PutJobRule) apply(s *state) (any, error) {
+	if err := c.validate(); err != nil {
 		return nil, err
 	}
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil && schema.CountPrefix(s.tx.Bucket(schema.BucketJobRules), nil) >= catalog.MaxJobRules {
 		return nil, fmt.Errorf("the limit of %d CI job rules has been reached; remove one first: %w", catalog.MaxJobRules, catalog.ErrConflict)
 	}
 	s.put(schema.BucketJobRules, []byte(c.ID), schema.MustJSON(c.Rule))
-	return nil, s.revokePersonalTokens(c.ID, c.Rule)
+	return nil, s.revokePersonalTokens(map[string]catalog.JobRule{c.ID: c.Rule})
 }
 
 func (c RemoveJobRule) apply(s *state) (any, error) {
@@ -141,7 +145,7 @@ func (c RemoveJobRule) apply(s *state) (any, error) {
 	}
 	s.delete(schema.BucketJobRules, []byte(c.ID))
 	s.backUpSoon()
-	return nil, s.revokePersonalTokens(c.ID, catalog.JobRule{})
+	return nil, s.revokePersonalTokens(map[string]catalog.JobRule{c.ID: {}})
 }
 
 // checkPersonal keeps a new personal token from outliving a revocation that it races with.
@@ -166,12 +170,12 @@ func (s *state) checkPersonalRules(t catalog.Token) error {
 	return nil
 }
 
-// revokePersonalTokens revokes the personal tokens that depend on the rule with this ID, unless it still allows them.
-func (s *state) revokePersonalTokens(id string, rule catalog.JobRule) error {
+// revokePersonalTokens revokes the personal tokens that depend on a changed rule, unless it still allows them.
+func (s *state) revokePersonalTokens(changed map[string]catalog.JobRule) error {
 	revoke := RevokeTokens{KeepLabels: s.raised()}
 	c := s.tx.Bucket(schema.BucketTokens).Cursor()
 	for k, v := c.First(); k != nil; k, v = c.Next() {
-		if t := schema.DecodeToken(v); t.RevokedBy(id, rule) {
+		if t := schema.DecodeToken(v); t.RevokedBy(changed) {
 			revoke.Hashes = append(revoke.Hashes, t.Hash)
 		}
 	}

@@ -10,7 +10,16 @@ import (
 )
 
 func (c ChangeSettings) apply(s *state) (any, error) {
-	next := s.head.Clone().Settings
+	next, err := c.appliedTo(s.head.Clone().Settings)
+	if err != nil {
+		return nil, err
+	}
+	s.putSettings(next)
+	return next, nil
+}
+
+// appliedTo returns the settings after the change, and an error if they are invalid.
+func (c ChangeSettings) appliedTo(next catalog.Settings) (catalog.Settings, error) {
 	set(&next.Replicas, c.Replicas)
 	set(&next.MailFrom, c.MailFrom)
 	set(&next.MailTo, c.MailTo)
@@ -27,11 +36,7 @@ func (c ChangeSettings) apply(s *state) (any, error) {
 	if c.Policy != nil {
 		next.Policy = c.Policy.Ref()
 	}
-	if err := next.Validate(); err != nil {
-		return nil, err
-	}
-	s.putSettings(next)
-	return next, nil
+	return next, next.Validate()
 }
 
 func set[T any](field *T, value *T) {

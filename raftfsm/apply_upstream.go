@@ -49,17 +49,28 @@ func (s *state) putUpstreams(all []catalog.Upstream) {
 }
 
 func (c ChangePublicNames) apply(s *state) (any, error) {
-	names := s.head.PublicNames.Without(c.Remove).With(c.Add)
-	if len(names) > catalog.MaxPublicNames {
-		return nil, fmt.Errorf("there would be %d public names, but the limit is %d: %w", len(names), catalog.MaxPublicNames, catalog.ErrConflict)
+	if err := c.check(s); err != nil {
+		return nil, err
 	}
+	c.write(s)
+	return nil, nil
+}
+
+func (c ChangePublicNames) check(s *state) error {
+	if names := s.head.PublicNames.Without(c.Remove).With(c.Add); len(names) > catalog.MaxPublicNames {
+		return fmt.Errorf("there would be %d public names, but the limit is %d: %w", len(names), catalog.MaxPublicNames, catalog.ErrConflict)
+	}
+	return nil
+}
+
+func (c ChangePublicNames) write(s *state) {
+	names := s.head.PublicNames.Without(c.Remove).With(c.Add)
 	if len(c.Remove) > 0 { // a restore must not make them public again
 		s.backUpSoon()
 	}
 	s.head.PublicNames = names
 	s.put(schema.BucketMeta, schema.KeyPublicNames, schema.MustJSON(names))
 	s.emit(Event{Type: SettingsChanged})
-	return nil, nil
 }
 
 // markPrivate records the private names of a file.

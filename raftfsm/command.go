@@ -42,6 +42,7 @@ var kinds = map[byte]Command{
 	80: PutToken{}, 81: RevokeTokens{}, 82: MarkTokensUsed{}, 83: PutJobRule{}, 84: RemoveJobRule{},
 	88: UpdateTokenOwner{},
 	96: AddUpstream{}, 97: RemoveUpstream{}, 98: ChangePublicNames{},
+	104: ReplaceSettings{},
 	112: SetBucket{}, 113: MarkObjects{}, 114: RecordBucketTasks{}, 115: RecordChain{},
 	128: ChangeAcceptances{}, 129: RecordGaps{}, 130: RecordBaselines{}, 131: RecordInventory{},
 	136: RecordDependencies{}, 137: ForgetDependencies{}, 138: WithdrawDependencies{}, 139: PinRelease{}, 140: ExpirePackage{},

@@ -57,5 +57,6 @@ type RemoveJobRule struct {
 }
 
 func (c PutToken) needsRaise() bool {
-	return c.Token.Owner != nil && len(c.Token.Owner.OtherNames) > 0
+	hasOtherNames := c.Token.Owner != nil && len(c.Token.Owner.OtherNames) > 0
+	return hasOtherNames || len(c.Token.LoginRules) > 0
 }

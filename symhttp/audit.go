@@ -26,6 +26,7 @@ type Audit string
 const (
 	AuditRefusal Audit = "refusal" // only refused requests: the route changes nothing, or is a later step of a push
 	AuditOpened  Audit = "opened"  // also requests whose handler calls AuditPackage: the route serves several steps of a push
+	AuditChange  Audit = "change"  // also requests that fail, or whose handler calls audit.Describe: the route often changes nothing
 	AuditRequest Audit = "request" // all requests, without the body, which may contain a secret
 	AuditBody    Audit = "body"    // all requests with their JSON body, which must contain no secret
 )
@@ -41,6 +42,10 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 	status := rc.Response.StatusCode()
 	e := audit.Entry{Time: time.Now().UTC(), Action: r.Method + " " + r.Path, Status: status, Outcome: audit.Done}
 	made, _ := rc.UserValue(packageKey{}).(*auditedPackage)
+	change := ""
+	if described, ok := rc.UserValue(changeKey{}).(*string); ok {
+		change = *described
+	}
 	switch {
 	case status == http.StatusUnauthorized && gate.BeforeLogin(rc): // the person is only asked for a token
 		return
@@ -50,14 +55,16 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 		return
 	case status >= http.StatusInternalServerError:
 		e.Outcome = audit.Failed
+	case r.Audit == AuditChange && change == "":
+		return
 	case status >= http.StatusBadRequest && made == nil: // nothing was changed
 		return
 	}
 	e.Origin = access.CallerOf(gate.WithCaller(s.base, rc)).Origin
 	e.Request = requestID(rc)
 	e.Details = details(rc, r)
-	if change, ok := rc.UserValue(changeKey{}).(*string); ok && !hasSecret(*change) {
-		e.Change = *change
+	if !hasSecret(change) {
+		e.Change = change
 	}
 	if login, ok := rc.UserValue(loginKey{}).(*audit.Login); ok && login.Issuer != "" {
 		e.Login = login

@@ -120,8 +120,8 @@ func (s *Server) checkRoute(g Group, r Route) error {
 		return errors.New("to accept push-only tokens, use the pusher role and NonDestructive")
 	case !s.forPeers && g.Secret == nil:
 		return errors.New("its group has no way to read a token")
-	case !slices.Contains([]Audit{AuditRefusal, AuditOpened, AuditRequest, AuditBody}, r.Audit):
-		return fmt.Errorf("invalid audit setting %q: expected %s, %s, %s or %s", r.Audit, AuditRefusal, AuditOpened, AuditRequest, AuditBody)
+	case !slices.Contains([]Audit{AuditRefusal, AuditOpened, AuditChange, AuditRequest, AuditBody}, r.Audit):
+		return fmt.Errorf("invalid audit setting %q: expected %s, %s, %s, %s or %s", r.Audit, AuditRefusal, AuditOpened, AuditChange, AuditRequest, AuditBody)
 	case r.Handle == nil || r.Summary == "":
 		return errors.New("a handler and a summary are required")
 	case variables != len(r.PathParams()):

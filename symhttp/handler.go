@@ -92,8 +92,8 @@ func OneAtATime(h Handler) Handler {
 			return err
 		}
 		rq.body, rq.unlimited = body, true
-		rq.Server.expensive.Lock()
-		defer rq.Server.expensive.Unlock()
+		rq.Server.expensive <- struct{}{}
+		defer func() { <-rq.Server.expensive }()
 		return handle(rq)
 	}
 	return h

@@ -55,6 +55,9 @@ GET  /api/v1/modules                      reader    refusal
 GET  /api/v1/modules/*                    reader    refusal
 POST /api/v1/missing/ignore               operator  body
 GET  /api/v1/cluster                      reader    refusal
+GET  /api/v1/cluster/settings             operator  refusal
+POST /api/v1/cluster/settings             operator  change
+POST /api/v1/cluster/settings/preview     operator  refusal
 POST /api/v1/cluster/join                 operator  body
 POST /api/v1/cluster/leave                operator  request
 POST /api/v1/cluster/remove               operator  body

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,7 +40,7 @@ type Server struct {
 	public    *public // nil: this is not the public server
 	forPeers  bool    // all clients are members of the cluster
 	uploads   uploadSlots
-	expensive sync.Mutex // see OneAtATime
+	expensive chan struct{} // the lock of OneAtATime; a mutex would stop virtual time in tests
 	metrics   *metrics
 
 	// base ends when running requests are cut, waits when a drain begins: a
@@ -74,7 +73,7 @@ func NewLocal(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	}
 	s.handle(func(rc *fasthttp.RequestCtx) {
 		client := api.ParseClientInfo(string(rc.Request.Header.Peek(api.HeaderClient)))
-		gate.SetCaller(rc, &access.Caller{Origin: catalog.Origin{
+		gate.SetCaller(rc, &access.Caller{OwnsDataDir: true, Origin: catalog.Origin{
 			User: cmp.Or(client.User, "owner of the data directory"), Host: cmp.Or(client.Host, cfg.Node),
 		}})
 		s.serve(rc, RawPath(rc))
@@ -92,7 +91,7 @@ func newServer(cfg Config, log *slog.Logger, self Self) (*Server, error) {
 	if log == nil || self == nil {
 		return nil, errors.New("http server: a logger and a node are required")
 	}
-	s := &Server{cfg: cfg, log: log, self: self, conns: conns.New(conns.Config{
+	s := &Server{cfg: cfg, log: log, self: self, expensive: make(chan struct{}, 1), conns: conns.New(conns.Config{
 		MaxOpen: cfg.MaxConns, Read: cfg.ReadTimeout, Write: cfg.WriteTimeout, Idle: cfg.IdleTimeout, Handshake: cfg.HandshakeTimeout,
 		Stall: cmp.Or(cfg.StallTimeout, defaultStallTimeout), Pace: cfg.Pace(),
 	})}

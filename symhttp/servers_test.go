@@ -32,6 +32,7 @@ type (
 		apiv1.Checker
 		apiv1.PolicyStore
 		apiv1.Retainer
+		apiv1.SettingsFiles
 		apiv1.Notifier
 		apiv1.TokenRegistry
 		apiv1.PersonalTokenRegistry
@@ -92,6 +93,7 @@ func newPublic(cfg symhttp.Config, p public) (*symhttp.Server, error) {
 		apiv1.Maintenance(w), apiv1.Checks(w), apiv1.Policy(w), apiv1.Retention(w), apiv1.Notifications(w), apiv1.Tokens(w), apiv1.Upstreams(w), apiv1.Bucket(w), apiv1.BucketChain(w),
 		apiv1.Shares(func(context.Context, int) (api.ShareTransaction, error) { return api.ShareTransaction{}, nil }),
 		apiv1.Revisions(func(context.Context) (api.Revisions, error) { return api.Revisions{}, nil }),
+		apiv1.Settings(w),
 		apiv1.LostFiles(w), apiv1.PersonalTokens(w),
 		apiv1.ReleaseNeeds(func(context.Context, api.NeedsRequest) (api.ReleaseNeeds, error) { return api.ReleaseNeeds{}, nil }),
 	}

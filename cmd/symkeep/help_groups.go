@@ -11,7 +11,7 @@ var commandGroups = map[string][]group{
 	"symkeep": {
 		{"Build", "push check release findings package import symstore"},
 		{"Debug", "symbolicate find missing fetch"},
-		{"Operate", "node service status cluster token upstream notify retention usage bucket backup fsck"},
+		{"Operate", "node service status settings cluster token upstream notify retention usage bucket backup fsck"},
 		{"Authentication", "login whoami logout"},
 	},
 	"symkeep cluster": {

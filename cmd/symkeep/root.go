@@ -40,7 +40,8 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 		"  2  invalid flag or argument\n" +
 		"  3  validation failed\n" +
 		"  4  temporary failure, try again later\n" +
-		"  5  authentication failed or permission denied"
+		"  5  authentication failed or permission denied\n" +
+		"  6  the cluster differs from the settings file"
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetOut(measured(out.help))
 	root.SetErr(out.stderr)

@@ -1,21 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/textfile"
+	"symkeep/internal/sys/yamlfile"
 	"symkeep/ops"
 )
 
@@ -86,7 +83,7 @@ func configFile(cmd *cobra.Command, lookup func(string) (string, bool)) (map[str
 	if err != nil {
 		return nil, path, ops.Usage("config: %w", err)
 	}
-	doc, err := parseConfig(data)
+	doc, err := yamlfile.Parse(data)
 	if err != nil {
 		return nil, path, ops.Usage("%s: %v", path, err)
 	}
@@ -103,53 +100,11 @@ func configFile(cmd *cobra.Command, lookup func(string) (string, bool)) (map[str
 	return values, path, nil
 }
 
-const backslashAdvice = `backslashes are escape characters inside double quotes, so put Windows paths in single quotes, as in 'D:\symkeep\data'`
-
 // isGarbledPath reports whether YAML has read the backslashes of a path as valid escapes, as in "D:\new\Logs".
 func isGarbledPath(f *pflag.Flag, n *yaml.Node) bool {
 	placeholder, _ := pflag.UnquoteUsage(f)
 	return onlyPaths(placeholder) && n.Style == yaml.DoubleQuotedStyle && strings.ContainsAny(n.Value, "\x00\a\b\t\n\v\f\r\x1b\u0085\u00a0\u2028\u2029") ||
 		slices.ContainsFunc(n.Content, func(e *yaml.Node) bool { return isGarbledPath(f, e) })
-}
-
-// parseConfig parses the text of a config file, which must be UTF-8.
-func parseConfig(data []byte) (*yaml.Node, error) {
-	for i, line := range bytes.Split(data, []byte("\n")) {
-		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d: not UTF-8: save the file as UTF-8", i+1) // there may be a password in it
-		}
-	}
-	doc, next := &yaml.Node{}, &yaml.Node{}
-	d := yaml.NewDecoder(bytes.NewReader(data))
-	if err := d.Decode(doc); err != nil && err != io.EOF {
-		if line := tabbedLine(data); line > 0 && tabError().MatchString(err.Error()) {
-			return nil, fmt.Errorf("invalid YAML: line %d is indented with a tab: use spaces instead", line)
-		}
-		if text := err.Error(); strings.Contains(text, "escape") || strings.Contains(text, "decimal number") || bytes.Contains(data, []byte(`\"`)) {
-			return nil, fmt.Errorf("invalid YAML: %v: %s", err, backslashAdvice)
-		}
-		return nil, fmt.Errorf("invalid YAML: %v", err)
-	}
-	switch err := d.Decode(next); {
-	case err == nil && next.Content[0].Tag != "!!null":
-		return nil, fmt.Errorf("line %d: the file must contain only one YAML document", next.Content[0].Line)
-	case err != nil && err != io.EOF:
-		return nil, fmt.Errorf("invalid YAML: %v", err)
-	}
-	return doc, nil
-}
-
-// tabError matches the errors that the YAML parser reports for a tab.
-var tabError = lazyre.New(`cannot start any token|tab character`)
-
-// tabbedLine returns the number of the first line that is indented with a tab, or 0 if there is none.
-func tabbedLine(data []byte) int {
-	for i, line := range bytes.Split(data, []byte("\n")) {
-		if bytes.HasPrefix(bytes.TrimLeft(line, " -"), []byte("\t")) {
-			return i + 1
-		}
-	}
-	return 0
 }
 
 func topLevel(doc *yaml.Node) (map[string]*yaml.Node, error) {
@@ -217,7 +172,7 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
 		return fmt.Errorf("the value is missing")
 	case isGarbledPath(f, n):
-		return fmt.Errorf("found a control character: %s", backslashAdvice)
+		return fmt.Errorf("found a control character: %s", yamlfile.BackslashAdvice)
 	case n.Kind == yaml.ScalarNode:
 		return setText(cmd, f, n.Value)
 	case list && n.Kind == yaml.SequenceNode:

@@ -66,6 +66,7 @@ var requiredArguments = map[string]string{
 	"release dependencies":    "app 1",
 	"release withdraw":        "app vendor.dll",
 	"retention set":           "last=5",
+	"settings apply":          "DIR/settings.yaml",
 	"symbolicate":             "DIR/stack.txt",
 	"symstore":                "del /i 1 /s " + deadServer,
 	"token create":            "--role reader ann",
@@ -82,7 +83,8 @@ func runWithoutServer(t *testing.T, line, server string) (status int, output str
 	dir := t.TempDir()
 	for path, content := range map[string]string{
 		"store/a.pdb/3249D99D0C4049318610F4E4FB0B69361/a.sym": "MODULE windows x86_64 3249D99D0C4049318610F4E4FB0B69361 a.pdb\nFILE 0 a.c\nFUNC 10 4 0 f\n10 4 1 0\n",
-		"stack.txt": "a.dll+0x10\n",
+		"stack.txt":     "a.dll+0x10\n",
+		"settings.yaml": "replicas: 2\n",
 	} {
 		path = filepath.Join(dir, path)
 		os.MkdirAll(filepath.Dir(path), 0o700)

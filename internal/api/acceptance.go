@@ -16,8 +16,8 @@ type AcceptRequest struct {
 	Product  string       `json:"product"`
 	Patterns []string     `json:"patterns,omitempty"` // as in ReleaseRequest.Ignore
 	Version  string       `json:"version,omitempty"`
-	Gaps     []ReleaseGap `json:"gaps,omitempty"` // from a check of Version
-	Reason   string       `json:"reason,omitempty"`
+	Gaps     []ReleaseGap `json:"gaps,omitempty"`   // from a check of Version
+	Reason   string       `json:"reason,omitempty"` // why the gaps are accepted; release checks show it
 }
 
 // AddGaps adds the gaps that can be accepted, and returns the others.
@@ -53,7 +53,7 @@ type WithdrawRequest struct {
 
 	// Acceptances of several branches or files may share a pattern. These fields limit Patterns to one of them.
 	OnlyVersion string `json:"only_version,omitempty"`
-	OnlyPath    string `json:"only_path,omitempty"`
+	OnlyPath    string `json:"only_path,omitempty"` // limits Patterns to the acceptance of this path
 }
 
 // Acceptances is the response to GET /api/v1/releases/accepted. In the response to a change, it lists only the acceptances that were
@@ -66,12 +66,14 @@ type Acceptances struct {
 	Checked []string         `json:"checked,omitempty"` // the most recently pushed versions, in which the matches were counted
 
 	Reach string `json:"reach,omitempty"` // after gaps were accepted: the versions to which that applies, as sentences
+
+	Warning string `json:"warning,omitempty"` // after gaps were accepted for a product that has no packages yet
 }
 
 // PatternMatches counts the current gaps that a pattern matches. Each file counts once per platform, however many versions have its gap.
 type PatternMatches struct {
-	Pattern string `json:"pattern"`
-	Gaps    int    `json:"gaps"`
+	Pattern string `json:"pattern"` // as in the request
+	Gaps    int    `json:"gaps"`    // number of files with a gap that it matches
 }
 
 // AcceptGaps stores acceptances. It sends several requests if the paths exceed the server's size limit for JSON.
@@ -149,7 +151,7 @@ type WaivedRequest struct {
 
 // WaivedFiles lists the files of a WaivedRequest that accepted gaps cover.
 type WaivedFiles struct {
-	Paths []string `json:"paths"`
+	Paths []string `json:"paths"` // as in the request
 }
 
 // WaivedFiles sends several requests if the files exceed the server's size limit for JSON.

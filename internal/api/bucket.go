@@ -11,8 +11,8 @@ import (
 // BucketStatus answers GET /api/v1/bucket, and the requests that change the bucket. Without a bucket, its URL is empty.
 type BucketStatus struct {
 	catalog.Bucket
-	BackupAgeSeconds int64    `json:"backup_age_seconds"` // before the first backup, the time since the bucket was set
-	BackupOld        bool     `json:"backup_old"`
+	BackupAgeSeconds int64    `json:"backup_age_seconds"`        // before the first backup, the time since the bucket was set
+	BackupOld        bool     `json:"backup_old"`                // the newest backup is overdue
 	Waiting          int      `json:"waiting"`                   // referenced blobs that the bucket does not have yet
 	WaitingSeconds   int64    `json:"waiting_seconds,omitempty"` // since the oldest of them was pushed
 	Problems         []string `json:"problems,omitempty"`        // of the cluster, and of single nodes
@@ -28,9 +28,9 @@ type BucketStatus struct {
 
 // NotBackingUp explains why a cluster with a bucket saves no backups, and what to do about it.
 type NotBackingUp struct {
-	Reason        string `json:"reason"`
-	Before        string `json:"before"` // what to check or do before running Command
-	Command       string `json:"command"`
+	Reason        string `json:"reason"`         // why no backups are saved
+	Before        string `json:"before"`         // what to check or do before running Command
+	Command       string `json:"command"`        // the command that resumes them
 	UnsavedPushes bool   `json:"unsaved_pushes"` // the cluster has accepted a push since its last backup
 }
 
@@ -75,9 +75,21 @@ func (s BucketStatus) BackupText() string {
 
 // SetBucketRequest is the body of POST /api/v1/bucket/set. A missing field keeps its value.
 type SetBucketRequest struct {
-	URL              string `json:"url,omitempty"`
+	URL              string `json:"url,omitempty"`               // such as s3://BUCKET/PREFIX; omit it to keep the current bucket
 	KeepLocalMillis  *int64 `json:"keep_local_ms,omitempty"`     // 0 keeps all files on the nodes
 	AllowUnversioned bool   `json:"allow_unversioned,omitempty"` // lasts as long as this bucket has cold files
+}
+
+// ParseKeepLocal reads how long files stay on the nodes. It returns 0 for "all".
+func ParseKeepLocal(text string) (time.Duration, error) {
+	if text == "all" {
+		return 0, nil
+	}
+	keep, err := ParseLifetime(text)
+	if err != nil || keep == 0 {
+		return 0, fmt.Errorf("%.32q: expected a duration such as 30d or 12h, or all", text)
+	}
+	return keep, nil
 }
 
 // RemoveBucketRequest is the body of POST /api/v1/bucket/remove.
@@ -137,7 +149,7 @@ func (c *Client) TakeOverDespiteNewer(ctx context.Context) (BucketStatus, error)
 
 // DiscardBackupRequest is the body of POST /api/v1/bucket/discard.
 type DiscardBackupRequest struct {
-	Key string `json:"key"`
+	Key string `json:"key"` // object key of the backup
 }
 
 // DiscardBackup deletes a backup that a take-over has kept, and later the blobs that only it needs.

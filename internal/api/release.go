@@ -93,7 +93,7 @@ func CountPins(pinned, unpinned []catalog.PackageID) ReleasePins {
 // A ReleasePlatform counts the programs and libraries of a version for one system and architecture.
 type ReleasePlatform struct {
 	Platform string    `json:"platform"` // such as "Linux arm64"
-	Programs int       `json:"programs"`
+	Programs int       `json:"programs"` // number of executables and libraries
 	Lines    int       `json:"lines"`    // programs with line information
 	Sources  int       `json:"sources"`  // programs with source files, or links to them
 	Expected int       `json:"expected"` // programs of the compared versions
@@ -104,9 +104,9 @@ type ReleasePlatform struct {
 type ReleaseGap struct {
 	Kind     GapKind           `json:"kind"`
 	Platform string            `json:"platform,omitempty"` // empty if it is not known
-	Files    []string          `json:"files,omitempty"`
+	Files    []string          `json:"files,omitempty"`    // names of the files with the gap
 	Package  catalog.PackageID `json:"package,omitempty"`
-	Text     string            `json:"text"`
+	Text     string            `json:"text"`              // the gap as a sentence
 	Next     string            `json:"next,omitempty"`    // what to do; commands are between backticks
 	Ignored  bool              `json:"ignored,omitempty"` // a pattern has turned the gap into a note
 
@@ -162,19 +162,19 @@ type ReleasesPage struct {
 type ReleaseSummary struct {
 	Product   string            `json:"product"`
 	Version   string            `json:"version"`
-	Versions  int               `json:"versions"`  // of the product
-	Packages  int               `json:"packages"`  // of the version
-	PushedAt  time.Time         `json:"pushed_at"` // of its newest package
-	Deleted   bool              `json:"deleted"`   // all its packages are deleted
-	Checked   bool              `json:"checked"`   // the following fields are set; a list skips checks that take too long
-	Gaps      int               `json:"gaps"`
+	Versions  int               `json:"versions"`           // of the product
+	Packages  int               `json:"packages"`           // of the version
+	PushedAt  time.Time         `json:"pushed_at"`          // of its newest package
+	Deleted   bool              `json:"deleted"`            // all its packages are deleted
+	Checked   bool              `json:"checked"`            // the following fields are set; a list skips checks that take too long
+	Gaps      int               `json:"gaps"`               // number of gaps
 	NewGaps   int               `json:"new_gaps,omitempty"` // without the pushes that still run
 	Platforms []ReleasePlatform `json:"platforms,omitempty"`
 
 	Pins *ReleasePins `json:"pins,omitempty"`
 
 	Branch      string `json:"branch,omitempty"`       // of its newest package
-	PullRequest string `json:"pull_request,omitempty"` // the same
+	PullRequest string `json:"pull_request,omitempty"` // of its newest package
 
 	// Package is set if the row is not about the pinned release, but about a later build of main with its version.
 	Package catalog.PackageID `json:"package,omitempty"`
@@ -229,6 +229,8 @@ func (c *Client) UnfixedFailures(ctx context.Context) (UnfixedFailures, error) {
 type ReleaseAlerts struct {
 	Product        string `json:"product"`
 	IgnoreMainGaps bool   `json:"ignore_main_gaps"` // gaps in builds of the main branch are never red
+
+	Warning string `json:"warning,omitempty"` // in the response to a change, if the product has no packages yet
 }
 
 // ReleaseAlerts returns which builds of a product can turn red.

@@ -40,7 +40,9 @@ const (
 	RoleOperator Role = "operator" // also changes the cluster
 
 	// RolePushOnly is RolePusher with a restriction: it cannot destroy anything, and reads source files only where anonymous
-	// users can. It is a role name and not a separate field, because older programs reject an unknown role, but may drop an
+	// users can.
+	//
+	// It is a role name and not a separate field, because older programs reject an unknown role, but may drop an
 	// unknown field. It exists since feature level 17.
 	RolePushOnly Role = "push-only"
 )
@@ -133,6 +135,9 @@ type Token struct {
 
 	Owner    *TokenOwner `json:"owner,omitempty"`
 	Personal bool        `json:"personal,omitempty"` // its owner created it, and it is revoked with its trust rules
+
+	// LoginRules has the IDs of the trust rules that admitted a CI job or a person as an operator. It exists since feature level 20.
+	LoginRules []string `json:"login_rules,omitempty"`
 }
 
 // TokenIDLen is the length of a token's id.
@@ -224,8 +229,8 @@ type Origin struct {
 
 	// As the client describes itself; nobody has checked it.
 	User string `json:"user,omitempty"`
-	Host string `json:"host,omitempty"`
-	Job  string `json:"job,omitempty"` // URL of the CI job
+	Host string `json:"host,omitempty"` // name of the client's machine, as the client reports it
+	Job  string `json:"job,omitempty"`  // URL of the CI job
 
 	// Pipeline is the id of the job's pipeline on GitLab; since feature level 8. It is not a label, because nodes of
 	// earlier versions would make an unknown label a part of the name of the commit status.

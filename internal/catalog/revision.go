@@ -22,7 +22,10 @@ const (
 	SectionUpstreams   Section = "upstreams"
 )
 
-// Sections lists every Section.
+// SectionAll covers all other sections, for a change that replaces several of them at once. It exists since feature level 20.
+const SectionAll Section = "cluster"
+
+// Sections lists every Section except for SectionAll.
 var Sections = []Section{
 	SectionAccess, SectionBucket, SectionIgnored, SectionMail, SectionNotify,
 	SectionPolicy, SectionReplication, SectionRetention, SectionTrust, SectionUpstreams,

@@ -52,10 +52,12 @@ func (*RevokedError) Unwrap() error { return ErrNotFound }
 // IsSession reports whether the token was issued to a browser after single sign-on.
 func (t Token) IsSession() bool { return t.Owner != nil && !t.Personal }
 
-// RevokedBy reports whether the token ends when the rule with this ID becomes next. For a removed rule, next is the zero value.
-func (t Token) RevokedBy(id string, next JobRule) bool {
-	dependsOnRule := t.Personal && slices.Contains(t.Owner.Rules, id)
-	return dependsOnRule && !next.AllowsPersonal(t)
+// RevokedBy reports whether the token ends when some rules change. changed has the new rules by ID, and the zero value for a removed one.
+func (t Token) RevokedBy(changed map[string]JobRule) bool {
+	return t.Personal && slices.ContainsFunc(t.Owner.Rules, func(id string) bool {
+		next, isChanged := changed[id]
+		return isChanged && !next.AllowsPersonal(t)
+	})
 }
 
 // PersonalTokenLimit returns the longest lifetime of personal tokens under this rule, or 0 if it allows none.

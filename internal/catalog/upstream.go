@@ -23,9 +23,9 @@ const (
 // An Upstream is another symbol server, which nodes ask for the keys that no package has. It contains no secret,
 // only the names of secrets, which each node reads from a file.
 type Upstream struct {
-	Name     string       `json:"name"` // unique among the upstreams
-	URL      string       `json:"url"`  // base of the lookup paths, without a slash at the end
-	Protocol Protocol     `json:"protocol"`
+	Name     string       `json:"name"`            // unique among the upstreams
+	URL      string       `json:"url"`             // base of the lookup paths, without a slash at the end
+	Protocol Protocol     `json:"protocol"`        // if it is empty in a request, the node chooses one
 	Kinds    []SymbolKind `json:"kinds,omitempty"` // the server has only these; empty: all kinds of the protocol
 
 	// Patterns as in MatchPattern, for a file name or its stem, in any letter case. Skips applies them.
@@ -236,6 +236,14 @@ func (u Upstream) Validate() error {
 		if err := check(); err != nil {
 			return fmt.Errorf("upstream %s: %w: %w", u.Name, err, ErrInvalid)
 		}
+	}
+	return nil
+}
+
+// CheckChecksum returns an error if NeedsChecksum can have no effect. The catalog accepts such an upstream.
+func (u Upstream) CheckChecksum() error {
+	if u.NeedsChecksum && !u.HasKind(SymbolPortablePDB) {
+		return errors.New("only portable PDBs have a checksum, and this upstream does not serve them: omit --needs-checksum, or change --kind or --protocol")
 	}
 	return nil
 }

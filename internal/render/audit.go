@@ -52,6 +52,7 @@ var phrases = map[string]phrase{
 	"POST /api/v1/cluster/trust":                  {"add", "added", "the trust rule", "label"},
 	"POST /api/v1/cluster/trust/remove":           {"remove", "removed", "the trust rule", "id"},
 	"POST /api/v1/cluster/retention":              {"set", "set", "the retention rules", ""},
+	"POST /api/v1/cluster/settings":               {"apply", "applied", "a settings file", ""},
 	"POST /api/v1/cluster/policy":                 {"set", "set", "the policy", ""},
 	"POST /api/v1/cluster/mail":                   {"set", "set", "the email settings", ""},
 	"POST /api/v1/cluster/notify":                 {"set", "set", "a notification rule", ""},

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -50,14 +49,6 @@ func (r *ruleFlags) add(f *pflag.FlagSet) {
 	f.SetAnnotation("replace", ops.OnlyTyped, nil)
 }
 
-// A ciSystem identifies its projects by a number.
-type ciSystem struct{ flag, issuer, claim, find string }
-
-var (
-	github = ciSystem{"github", "https://token.actions.githubusercontent.com", "repository_id", "look it up with `gh api repos/OWNER/NAME --jq .id`"}
-	gitlab = ciSystem{"gitlab", "https://gitlab.com", "project_id", "it is shown on the project page"}
-)
-
 // parse returns the rule. All errors are usage errors.
 func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	rule := r.rule
@@ -71,26 +62,13 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 		rule.Claims[name] = value
 	}
 	rule.Wildcards = oidc.HasWildcard(rule.Claims)
-	for _, s := range []struct {
-		ciSystem
-		id string
-	}{{github, r.github}, {gitlab, r.gitlab}} {
-		if s.id == "" {
-			continue
-		}
-		if _, err := strconv.ParseUint(s.id, 10, 63); err != nil {
-			return rule, ops.Usage("invalid --%s %q: use the numeric project ID, because someone else could register the name later: %s", s.flag, s.id, s.find)
-		}
-		if rule.Issuer == "" {
-			rule.Issuer = s.issuer
-		}
-		rule.Claims[s.claim] = s.id
+	var err error
+	if rule.Issuer, err = (oidc.Project{GitHub: r.github, GitLab: r.gitlab}).Require(rule.Issuer, rule.Claims); err != nil {
+		return rule, ops.Usage("%w", err)
 	}
 	products, productsErr := catalog.ParseGrantedProducts(rule.Products...)
 	rule.Products = products
 	switch {
-	case r.github != "" && r.gitlab != "":
-		return rule, ops.Usage("--github and --gitlab cannot be used together")
 	case productsErr != nil:
 		return rule, ops.Usage("--product %w", productsErr)
 	case f.Changed("personal-tokens") && rule.PersonalTokenMillis == 0:
@@ -102,7 +80,6 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	case r.role == "":
 		return rule, ops.Usage("no role given: set --role to push-only for CI jobs, or to reader, pusher or operator")
 	}
-	var err error
 	if rule.Role, err = catalog.ParseRole(r.role); err != nil {
 		return rule, ops.Usage("--role: %w", err)
 	}

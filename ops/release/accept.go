@@ -100,6 +100,7 @@ func (s *session) printChange(done string, changed api.Acceptances, err error) e
 	if err != nil {
 		return explain(err)
 	}
+	s.warn(changed.Warning)
 	return s.Print(changed, func(w io.Writer) error {
 		var names []string
 		for _, a := range changed.Acceptances {
@@ -124,6 +125,12 @@ func (s *session) printChange(done string, changed api.Acceptances, err error) e
 		}
 		return err
 	})
+}
+
+func (s *session) warn(warning string) {
+	if warning != "" {
+		render.Wrap(s.Env.Stderr, "warning: ", warning)
+	}
 }
 
 func acceptedCommand(env ops.Env) *cobra.Command {

@@ -36,6 +36,7 @@ func alertsCommand(env ops.Env) *cobra.Command {
 		if err != nil {
 			return explain(err)
 		}
+		s.warn(alerts.Warning)
 		state := "on"
 		if alerts.IgnoreMainGaps {
 			state = "off"

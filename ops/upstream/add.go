@@ -106,8 +106,8 @@ func (a *addFlags) complete(args []string) (err error) {
 	if a.Upstream, err = a.Complete(); err != nil {
 		return ops.Usage("%w", err)
 	}
-	if a.NeedsChecksum && !a.HasKind(catalog.SymbolPortablePDB) {
-		return ops.Usage("only portable PDBs have a checksum, and this upstream does not serve them: omit --needs-checksum, or change --kind or --protocol")
+	if err := a.CheckChecksum(); err != nil {
+		return ops.Usage("%w", err)
 	}
 	return nil
 }

@@ -50,8 +50,21 @@ func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 	case catalog.SectionTrust:
 		rules, err := views.JobRules()
 		return schema.MustJSON(rules), err
+	case catalog.SectionAll:
+		return views.allSections()
 	default:
 		return nil, fmt.Errorf("the settings have no section %.40q: %w", section, catalog.ErrInvalid)
 	}
 	return schema.MustJSON(part), nil
+}
+
+func (views Views) allSections() (all []byte, err error) {
+	for _, section := range catalog.Sections {
+		contents, err := views.sectionContents(section)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, contents...)
+	}
+	return all, nil
 }

@@ -10,6 +10,8 @@ import (
 type Caller struct {
 	Token  catalog.Token // the zero value if no token came with the request
 	Origin catalog.Origin
+
+	OwnsDataDir bool // the request came through the socket in the data directory, which never needs a token
 }
 
 type callerKey struct{}

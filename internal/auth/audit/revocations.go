@@ -19,11 +19,12 @@ import (
 type Revocations struct {
 	RevokedTokens []string `json:"revoked_tokens,omitempty"` // IDs
 	RemovedRules  []string `json:"removed_rules,omitempty"`  // IDs of trust rules
+	AddedRules    []string `json:"added_rules,omitempty"`    // IDs of the trust rules from a settings file, which end earlier removals
 }
 
 type revocationsKey struct{}
 
-// WithRevocations returns a context in which TokenRevoked and RuleRemoved append to r.
+// WithRevocations returns a context in which TokenRevoked, RuleRemoved and RuleAdded append to r.
 func WithRevocations(ctx context.Context, r *Revocations) context.Context {
 	return context.WithValue(ctx, revocationsKey{}, r)
 }
@@ -39,6 +40,13 @@ func TokenRevoked(ctx context.Context, id string) {
 func RuleRemoved(ctx context.Context, id string) {
 	if r, ok := ctx.Value(revocationsKey{}).(*Revocations); ok {
 		r.RemovedRules = append(r.RemovedRules, id)
+	}
+}
+
+// RuleAdded adds a trust rule to the entry about the request in ctx.
+func RuleAdded(ctx context.Context, id string) {
+	if r, ok := ctx.Value(revocationsKey{}).(*Revocations); ok {
+		r.AddedRules = append(r.AddedRules, id)
 	}
 }
 

@@ -177,6 +177,9 @@ func (u URL) SameName(v URL) bool {
 	return u.SamePlace(v)
 }
 
+// SameService reports whether two URLs have the same provider, account and endpoint, which receive the credentials.
+func (u URL) SameService(v URL) bool { return u.account == v.account && u.endpoint == v.endpoint }
+
 // Encrypts reports whether the URL has the option sse or kms, which older versions cannot parse.
 func (u URL) Encrypts() bool { return u.encryption != encryption{} }
 

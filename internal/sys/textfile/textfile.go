@@ -34,7 +34,17 @@ const maxSmallText = 1 << 20
 
 // ReadSmall returns the text of a file as NewReader gives it. It refuses files of more than 1 MiB.
 func ReadSmall(path string) ([]byte, error) {
-	raw, err := readRaw(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadSmallFrom(f, path)
+}
+
+// ReadSmallFrom is ReadSmall for a stream. Errors call it name.
+func ReadSmallFrom(r io.Reader, name string) ([]byte, error) {
+	raw, err := readLimited(r, name)
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +86,13 @@ func readRaw(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, maxSmallText+1))
+	return readLimited(f, path)
+}
+
+func readLimited(r io.Reader, name string) ([]byte, error) {
+	raw, err := io.ReadAll(io.LimitReader(r, maxSmallText+1))
 	if err == nil && len(raw) > maxSmallText {
-		err = fmt.Errorf("%s: the file is larger than 1 MiB, expected a small text file", path)
+		err = fmt.Errorf("%s: the file is larger than 1 MiB, expected a small text file", name)
 	}
 	return raw, err
 }

@@ -41,6 +41,7 @@ var layers = [][]string{
 	{"node/internal/blobs", "node/internal/bucketbackup", "node/internal/push", "node/internal/serve", "node/internal/tokens"},
 	{"node/internal/packages", "node/internal/report", "node/nodetest", "node/offline"},
 	{"node/internal/notifications"},
+	{"node/internal/settings"},
 	{"node", "ops"},
 	{"cmd"},
 	{"e2e"},

@@ -58,7 +58,12 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 	}
 	set := c.Settings
 	audit.Describe(ctx, "set the bucket to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
-	if st = s.Status(); st.Expires != "" && st.Writable() && set.KeepLocalMillis > 0 { // claim has found no such rule
+	return s.ClearExpiry(ctx)
+}
+
+// ClearExpiry forgets a lifecycle rule after new settings were stored, if their test has shown that the rule is gone.
+func (s *Service) ClearExpiry(ctx context.Context) (st api.BucketStatus, err error) {
+	if st = s.Status(); st.Expires != "" && st.Writable() && st.KeepLocalMillis > 0 {
 		return s.propose(ctx, raftfsm.RecordBucketTasks{Number: st.Number, Expires: new("")})
 	}
 	return st, nil

@@ -30,7 +30,7 @@ func (s *Service) ShowNotifyRules(context.Context) (api.NotifyRules, error) {
 
 // SetNotifyRule adds a rule, or replaces the rule with the same name. A replacement keeps the queued notifications.
 func (s *Service) SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (api.NotifyRules, error) {
-	if err := completeRule(&r); err != nil {
+	if err := CompleteRule(&r); err != nil {
 		return api.NotifyRules{}, fmt.Errorf("notification rule %.64q: %w", r.Name, err)
 	}
 	verb := ""
@@ -74,8 +74,8 @@ func (s *Service) changeNotifyRules(ctx context.Context, change func([]catalog.N
 	return s.ShowNotifyRules(ctx)
 }
 
-// completeRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
-func completeRule(r *catalog.NotifyRule) error {
+// CompleteRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
+func CompleteRule(r *catalog.NotifyRule) error {
 	if len(r.To) == 0 {
 		return fmt.Errorf("no target: specify email addresses, author, pusher, webhook URL, github or gitlab: %w", catalog.ErrInvalid)
 	}

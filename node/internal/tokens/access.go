@@ -32,7 +32,7 @@ func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.Cl
 	var old, next catalog.Access
 	err := r.changeSettings(ctx, catalog.SectionAccess, func() (_ raftfsm.Command, err error) {
 		old = r.cfg.Catalog.Settings().Access
-		next, err = r.changedAccess(old, req)
+		next, err = r.ChangedAccess(old, req)
 		return raftfsm.ChangeSettings{Access: &next}, err
 	})
 	if err != nil {
@@ -43,16 +43,25 @@ func (r *Registry) SetAccess(ctx context.Context, req api.AccessRequest) (api.Cl
 	audit.DescribeSetting(ctx, "debugger access", was.Debuggers, a.Debuggers)
 	audit.DescribeSetting(ctx, "source file access", cmp.Or(was.Sources, api.AccessOpen), cmp.Or(a.Sources, api.AccessOpen))
 	r.cfg.Logger.Info("access changed", "api", a.API, "debuggers", a.Debuggers)
-	tokens, tokensErr := r.cfg.Catalog.Tokens()
-	rules, rulesErr := r.cfg.Catalog.JobRules()
-	if found, do := next.FirstBypass(tokens, rules, time.Now()); found != "" {
-		a.Warning = found + ": " + do
+	rules, err := r.cfg.Catalog.JobRules()
+	if err != nil {
+		return a, err
 	}
-	return a, cmp.Or(tokensErr, rulesErr)
+	a.Warning, err = r.BypassWarning(next, rules)
+	return a, err
 }
 
-// changedAccess returns the settings with the changes of a request.
-func (r *Registry) changedAccess(old catalog.Access, req api.AccessRequest) (catalog.Access, error) {
+// BypassWarning returns a warning if requests without a token get around the limit of a token or a trust rule, and otherwise "".
+func (r *Registry) BypassWarning(a catalog.Access, rules map[string]catalog.JobRule) (string, error) {
+	tokens, err := r.cfg.Catalog.Tokens()
+	if found, do := a.FirstBypass(tokens, rules, time.Now()); found != "" {
+		return found + ": " + do, err
+	}
+	return "", err
+}
+
+// ChangedAccess returns the settings with the changes of a request.
+func (r *Registry) ChangedAccess(old catalog.Access, req api.AccessRequest) (catalog.Access, error) {
 	next := old
 	if err := readAccess("api", req.API, &next.API); err != nil {
 		return next, err

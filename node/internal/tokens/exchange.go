@@ -79,7 +79,7 @@ func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Gra
 	verified := describeLogin(issuer, claims, isPerson)
 	verified.Verified, verified.Rules = true, oidc.MatchingRules(rules, issuer, claims)
 	if !isPerson {
-		return grant, holder{label: shorten("CI job", claims.Job()), login: verified}, refusal
+		return grant, holder{label: shorten(jobLabel, claims.Job()), login: verified}, refusal
 	}
 	who := holder{label: shorten(catalog.LoginLabel, claims.Person()), subject: claims.Subject(), login: verified}
 	if login != nil {

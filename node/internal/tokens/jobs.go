@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +26,9 @@ const (
 	jobTokensMinute = 30
 )
 
+// jobLabel begins the label of a token for a CI job.
+const jobLabel = "CI job"
+
 // IsForJob reports whether a token was created for one CI job.
 func IsForJob(t catalog.Token) bool {
 	return !t.Personal && !t.Expires.IsZero() && t.Expires.Sub(t.Created) <= jobTokenLife
@@ -45,7 +49,7 @@ func (r *Registry) jobToken(ctx context.Context, issuer string, who holder, gran
 	if who.owner != nil {
 		return r.newJobToken(ctx, who, grant)
 	}
-	key := fmt.Sprintf("%s %q %q %#v", issuer, who.label, who.subject, grant)
+	key := fmt.Sprintf("%s %q %q %#v %q", issuer, who.label, who.subject, grant, who.login.Rules)
 	if t, found := r.jobs.find(key); found {
 		if _, err := r.cfg.Catalog.Token(access.Hash(t.Secret)); err == nil { // it was not revoked
 			return t, nil
@@ -62,7 +66,29 @@ func (r *Registry) newJobToken(ctx context.Context, who holder, grant catalog.Gr
 	if err := r.jobs.countNew(); err != nil {
 		return api.TokenResponse{}, err
 	}
-	return r.createToken(ctx, catalog.Token{Label: who.label, Grant: grant, Owner: who.owner}, jobTokenLife.Milliseconds())
+	t := catalog.Token{Label: who.label, Grant: grant, Owner: who.owner}
+	if grant.Role == catalog.RoleOperator && r.cfg.Catalog.Raised() {
+		t.LoginRules = who.login.Rules
+	}
+	return r.createToken(ctx, t, jobTokenLife.Milliseconds())
+}
+
+// LocksOut reports whether an operator who has logged in through a trust rule could no longer do so if the rules changed from old to next.
+func LocksOut(t catalog.Token, old, next map[string]catalog.JobRule) bool {
+	var admitting []string
+	for id, rule := range old {
+		if rule.Role == catalog.RoleOperator && (t.LoginRules == nil || slices.Contains(t.LoginRules, id)) {
+			admitting = append(admitting, id)
+		}
+	}
+	isRemoved := func(id string) bool { return next[id].Role != catalog.RoleOperator }
+	removed := slices.DeleteFunc(slices.Clone(admitting), func(id string) bool { return !isRemoved(id) })
+	if t.LoginRules != nil {
+		return len(removed) > 0 && len(removed) == len(admitting)
+	}
+	// A login from before the raise does not name its rules, so it may depend on any of them.
+	isLogin := IsForJob(t) && (strings.HasPrefix(t.Label, jobLabel) || strings.HasPrefix(t.Label, catalog.LoginLabel))
+	return isLogin && len(removed) > 0
 }
 
 // shorten appends words of text to the label, as long as the label does not become too long. The text is from the issuer, so

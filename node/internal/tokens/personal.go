@@ -158,7 +158,7 @@ type rulePlan func(rules map[string]catalog.JobRule) (raftfsm.Command, error)
 
 // changeRule commits a command that replaces or removes a rule, and returns a warning if that has revoked personal tokens.
 func (r *Registry) changeRule(ctx context.Context, id string, next catalog.JobRule, plan rulePlan) (warnings []string, err error) {
-	tokens, err := r.cfg.Catalog.Tokens()
+	revoked, err := r.RevokedBy(map[string]catalog.JobRule{id: next})
 	if err != nil {
 		return nil, err
 	}
@@ -172,17 +172,29 @@ func (r *Registry) changeRule(ctx context.Context, id string, next catalog.JobRu
 	if err != nil {
 		return nil, err
 	}
-	revoked := slices.DeleteFunc(tokens, func(t catalog.Token) bool { return !t.RevokedBy(id, next) || t.Expired(fault.Now()) })
 	if len(revoked) == 0 {
 		return nil, nil
 	}
-	owners := map[string]bool{}
 	for _, t := range revoked {
-		owners[t.Owner.Name] = true
 		audit.TokenRevoked(ctx, t.ID())
 	}
 	text := fmt.Sprintf("revoked %s that trust rule %s no longer allows; their owners have not been notified: %s",
-		render.Count(len(revoked), "personal token"), id, render.FirstOf(slices.Sorted(maps.Keys(owners)), maxOwnersNamed))
+		render.Count(len(revoked), "personal token"), id, OwnerNames(revoked))
 	audit.Describe(ctx, "%s", text)
 	return []string{text}, nil
+}
+
+// RevokedBy returns the valid personal tokens that end with a change of the trust rules. See catalog.Token.RevokedBy.
+func (r *Registry) RevokedBy(changed map[string]catalog.JobRule) ([]catalog.Token, error) {
+	tokens, err := r.cfg.Catalog.Tokens()
+	return slices.DeleteFunc(tokens, func(t catalog.Token) bool { return !t.RevokedBy(changed) || t.Expired(fault.Now()) }), err
+}
+
+// OwnerNames lists the first owners of some personal tokens.
+func OwnerNames(tokens []catalog.Token) string {
+	owners := map[string]bool{}
+	for _, t := range tokens {
+		owners[t.Owner.Name] = true
+	}
+	return render.FirstOf(slices.Sorted(maps.Keys(owners)), maxOwnersNamed)
 }

@@ -35,7 +35,7 @@ type pastRevocations struct {
 
 func readRevocations(log *audit.Log) (*pastRevocations, error) {
 	past := &pastRevocations{tokens: map[string]bool{}, labels: map[string]string{}, rules: map[string]time.Time{}}
-	return past, log.Search([]string{`"revoked_tokens"`, `"removed_rules"`, actionRevoke, actionAddRule}, past.add)
+	return past, log.Search([]string{`"revoked_tokens"`, `"removed_rules"`, `"added_rules"`, actionRevoke, actionAddRule}, past.add)
 }
 
 func (p *pastRevocations) add(e audit.Entry) {
@@ -44,6 +44,9 @@ func (p *pastRevocations) add(e audit.Entry) {
 	}
 	for _, id := range e.RemovedRules {
 		p.rules[id] = e.Time
+	}
+	for _, id := range e.AddedRules {
+		delete(p.rules, id)
 	}
 	if e.Outcome != audit.Done {
 		return

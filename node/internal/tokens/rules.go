@@ -44,24 +44,18 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	if err := r.confirm(ctx); err != nil {
 		return api.JobRule{}, err
 	}
-	slices.Sort(req.Products)
-	rule := catalog.JobRule{
-		Issuer: req.Issuer, Audience: req.Audience, Claims: oidc.RequireVerified(req.Claims),
-		Grant: catalog.Grant{Role: req.Role, Products: slices.Compact(req.Products), NoSources: req.NoSources},
-		Label: req.Label, Creator: access.CallerOf(ctx).Origin.String(), Created: fault.Now().UTC().Truncate(time.Second),
-		Wildcards: oidc.HasWildcard(req.Claims), KeysURL: req.KeysURL, PersonalTokenMillis: req.PersonalTokenMillis,
-	}
-	if err := oidc.CheckRule(rule); err != nil {
+	rule, err := NewJobRule(ctx, req)
+	if err != nil {
 		return api.JobRule{}, err
 	}
 	if req.Replace && rule.Label == "" {
 		return api.JobRule{}, fmt.Errorf("--replace needs the label of the rule to replace: %w", catalog.ErrInvalid)
 	}
-	unreachable := r.verifier.Probe(ctx, oidc.SignerOf(rule))
-	if unreachable != nil && !errors.Is(unreachable, catalog.ErrUnavailable) {
-		return api.JobRule{}, unreachable
+	unreachable, err := r.ProbeIssuer(ctx, oidc.SignerOf(rule))
+	if err != nil {
+		return api.JobRule{}, err
 	}
-	id := jobRuleID(rule)
+	id := JobRuleID(rule)
 	var namesakes []string
 	revoked, err := r.changeRule(ctx, id, rule, func(rules map[string]catalog.JobRule) (raftfsm.Command, error) {
 		namesakes = othersWithLabel(rules, rule.Label, id)
@@ -91,15 +85,42 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	for _, other := range othersWithLabel(current, rule.Label, id) {
 		added.Warnings = append(added.Warnings, fmt.Sprintf("rule %s has the same label and is still active; to remove it, run this command again with --replace", other))
 	}
-	added.Warnings = slices.Concat(added.Warnings, overlapWarnings(id, rule, current), revoked)
-	if rule.PersonalTokenMillis > 0 && r.cfg.SignIn == nil {
-		added.Warnings = append(added.Warnings, "personal tokens require single sign-on, but this node was started without --login-issuer")
-	}
+	added.Warnings = slices.Concat(added.Warnings, r.RuleWarnings(id, rule, current), revoked)
 	added.Warning = r.cfg.Catalog.Access().GrantBypass(rule.Grant)
-	if unreachable != nil {
-		added.Warning = strings.TrimSuffix(catalog.Text(unreachable)+"; "+added.Warning, "; ")
+	if unreachable != "" {
+		added.Warning = strings.TrimSuffix(unreachable+"; "+added.Warning, "; ")
 	}
 	return added, nil
+}
+
+// NewJobRule checks a request, and returns the rule that the catalog stores for it.
+func NewJobRule(ctx context.Context, req api.JobRule) (catalog.JobRule, error) {
+	slices.Sort(req.Products)
+	rule := catalog.JobRule{
+		Issuer: req.Issuer, Audience: req.Audience, Claims: oidc.RequireVerified(req.Claims),
+		Grant: catalog.Grant{Role: req.Role, Products: slices.Compact(req.Products), NoSources: req.NoSources},
+		Label: req.Label, Creator: access.CallerOf(ctx).Origin.String(), Created: fault.Now().UTC().Truncate(time.Second),
+		Wildcards: oidc.HasWildcard(req.Claims), KeysURL: req.KeysURL, PersonalTokenMillis: req.PersonalTokenMillis,
+	}
+	return rule, oidc.CheckRule(rule)
+}
+
+// ProbeIssuer fetches the signing keys of an issuer. If it is only unreachable, the result is a warning instead of an error.
+func (r *Registry) ProbeIssuer(ctx context.Context, signer oidc.Signer) (warning string, err error) {
+	err = r.verifier.Probe(ctx, signer)
+	if errors.Is(err, catalog.ErrUnavailable) {
+		return catalog.Text(err), nil
+	}
+	return "", err
+}
+
+// RuleWarnings returns why a new rule may not work as intended. all has the rules that will be in effect with it.
+func (r *Registry) RuleWarnings(id string, rule catalog.JobRule, all map[string]catalog.JobRule) []string {
+	warnings := overlapWarnings(id, rule, all)
+	if rule.PersonalTokenMillis > 0 && r.cfg.SignIn == nil {
+		warnings = append(warnings, "personal tokens require single sign-on, but this node was started without --login-issuer")
+	}
+	return warnings
 }
 
 // othersWithLabel returns the sorted IDs of the rules with a label, except for one ID. No rule has the empty label.
@@ -146,8 +167,8 @@ func overlapWarnings(id string, rule catalog.JobRule, others map[string]catalog.
 	return warnings
 }
 
-// jobRuleID returns the id of a rule. Rules with the same conditions and the same grant have the same id.
-func jobRuleID(r catalog.JobRule) string {
+// JobRuleID returns the id of a rule. Rules with the same conditions and the same grant have the same id.
+func JobRuleID(r catalog.JobRule) string {
 	r.Label, r.Creator, r.Created = "", "", time.Time{}
 	r.PersonalTokenMillis = 0 // adding the rule again changes the limit
 	b, err := json.Marshal(r)

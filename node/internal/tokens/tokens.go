@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -20,10 +21,31 @@ import (
 func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.TokenResponse, error) {
 	grant := catalog.Grant{Role: req.Role, Products: req.Products, NoSources: req.NoSources}
 	t, err := r.createToken(ctx, catalog.Token{Label: req.Label, Debugger: req.Debugger, Grant: grant}, req.Lifetime)
-	if err == nil {
-		t.LimitHints = r.hints(grant)
+	if err != nil {
+		return t, err
 	}
-	return t, err
+	t.LimitHints = r.hints(grant)
+	t.Warnings = append(t.Warnings, r.labelWarnings(t.Token)...)
+	return t, nil
+}
+
+// labelWarnings returns a warning if other valid tokens have the label of a new one, for example because a setup script ran twice.
+func (r *Registry) labelWarnings(created api.Token) []string {
+	all, err := r.cfg.Catalog.Tokens()
+	if err != nil { // the secret must still reach the caller
+		return []string{"cannot check whether the label is already in use: " + catalog.Text(err)}
+	}
+	var ids []string
+	for _, t := range all {
+		if t.Label == created.Label && t.ID() != created.ID && !t.Expired(fault.Now()) {
+			ids = append(ids, t.ID())
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the label %q is already used by %s (%s); if the new token is a replacement, run `symkeep token revoke %s`",
+		created.Label, render.Count(len(ids), "valid token"), render.FirstOf(ids, 5), strings.Join(ids[:min(len(ids), 5)], " "))}
 }
 
 // createToken gives t a secret, a creator and its timestamps, and stores it. With a lifetime of 0, it never expires.

@@ -26,9 +26,7 @@ func (s *Service) Acceptances(ctx context.Context, name string) (api.Acceptances
 	if err != nil {
 		return api.Acceptances{}, err
 	}
-	allowed := access.ScopeOf(ctx).Products
-	inScope := len(allowed) == 0 || slices.Contains(allowed, name)
-	if inScope && len(all) > 0 {
+	if inScope(ctx, name) && len(all) > 0 {
 		return api.Acceptances{Acceptances: all}, nil
 	}
 	err = s.withProducts(ctx, func(products map[string]*product) error {
@@ -38,10 +36,19 @@ func (s *Service) Acceptances(ctx context.Context, name string) (api.Acceptances
 	return api.Acceptances{Acceptances: []catalog.Acceptance{}}, err
 }
 
+func inScope(ctx context.Context, product string) bool {
+	allowed := access.ScopeOf(ctx).Products
+	return len(allowed) == 0 || slices.Contains(allowed, product)
+}
+
 // AcceptGaps validates the patterns and gaps in a request, stores them as acceptances, and returns them together with the number
 // of gaps that each pattern matches. The caller must have checked the permission to push the product.
 func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acceptances, error) {
-	stored, err := s.Acceptances(ctx, q.Product)
+	warning, err := s.newProductWarning(ctx, q.Product)
+	if err != nil {
+		return api.Acceptances{}, err
+	}
+	stored, err := s.fsm.Acceptances(q.Product)
 	if err != nil {
 		return api.Acceptances{}, err
 	}
@@ -65,14 +72,14 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 			return api.Acceptances{}, err
 		}
 	}
-	if err := checkAcceptanceLimits(slices.Concat(stored.Acceptances, list)); err != nil {
+	if err := checkAcceptanceLimits(slices.Concat(stored, list)); err != nil {
 		return api.Acceptances{}, err
 	}
-	result := api.Acceptances{Acceptances: list}
+	result := api.Acceptances{Acceptances: list, Warning: warning}
 	if len(q.Gaps) > 0 {
 		result.Reach = describeReach(q, list)
 	}
-	if len(q.Patterns) > 0 {
+	if len(q.Patterns) > 0 && warning == "" {
 		result.Matches, result.Checked, err = s.countMatches(ctx, q.Product, q.Patterns)
 		if err != nil {
 			return api.Acceptances{}, err
@@ -80,6 +87,21 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	}
 	audit.Describe(ctx, "accepted gaps of %s: %s", strings.TrimSpace(q.Product+" "+q.Version), describe(list, q.Reason))
 	return result, s.proposeAcceptances(ctx, raftfsm.ChangeAcceptances{Product: q.Product}, list)
+}
+
+// newProductWarning returns a warning if a product has no packages yet, because its name may be misspelled. Otherwise it returns "".
+func (s *Service) newProductWarning(ctx context.Context, name string) (warning string, err error) {
+	if strings.TrimSpace(name) == "" {
+		return "", fmt.Errorf("the product name is empty: %w", catalog.ErrInvalid)
+	}
+	s.behind(ctx) // waits for the catalog to catch up
+	err = s.withProducts(ctx, func(products map[string]*product) error {
+		if products[name] == nil {
+			warning = fmt.Sprintf("product %.80q has no packages yet, so this applies from its first push; %s", name, productAdvice(products, name))
+		}
+		return nil
+	})
+	return warning, err
 }
 
 // withPaths replaces each acceptance of a file name with a scoped acceptance for each of its paths.
@@ -217,18 +239,20 @@ func describe(list []catalog.Acceptance, reason string) string {
 
 // Alerts returns which builds of a product can turn red.
 func (s *Service) Alerts(ctx context.Context, product string) (api.ReleaseAlerts, error) {
-	if _, err := s.Acceptances(ctx, product); err != nil { // the same products are visible
-		return api.ReleaseAlerts{}, err
-	}
+	_, unknown := s.Acceptances(ctx, product) // the same products are visible
 	row, err := s.fsm.ProductRow(product)
+	isSetInAdvance := errors.Is(unknown, catalog.ErrNotFound) && row.IgnoresMainGaps && inScope(ctx, product)
+	if unknown != nil && !isSetInAdvance {
+		return api.ReleaseAlerts{}, unknown
+	}
 	return api.ReleaseAlerts{Product: product, IgnoreMainGaps: row.IgnoresMainGaps}, err
 }
 
 // SetAlerts changes that. The caller must have checked the permission to push the product.
-func (s *Service) SetAlerts(ctx context.Context, q api.ReleaseAlerts) (api.ReleaseAlerts, error) {
-	if _, err := s.Alerts(ctx, q.Product); err != nil {
+func (s *Service) SetAlerts(ctx context.Context, q api.ReleaseAlerts) (_ api.ReleaseAlerts, err error) {
+	if q.Warning, err = s.newProductWarning(ctx, q.Product); err != nil {
 		return q, err
 	}
-	_, err := s.cluster.Propose(ctx, raftfsm.SetGapAlerts{Product: q.Product, Off: q.IgnoreMainGaps})
+	_, err = s.cluster.Propose(ctx, raftfsm.SetGapAlerts{Product: q.Product, Off: q.IgnoreMainGaps})
 	return q, err
 }

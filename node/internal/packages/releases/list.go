@@ -144,13 +144,18 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 	if p := products[name]; p != nil {
 		return p, nil
 	}
+	return nil, fmt.Errorf("there are no packages for product %.80q; %s: %w", name, productAdvice(products, name), catalog.ErrNotFound)
+}
+
+// productAdvice helps to find the product that was meant by an unknown name.
+func productAdvice(products map[string]*product, name string) string {
 	advice := "run `symkeep package list` to see the products"
 	for other := range products {
 		if strings.EqualFold(other, name) {
 			advice = fmt.Sprintf("the closest match is %q", other)
 		}
 	}
-	return nil, fmt.Errorf("there are no packages for product %.80q; %s: %w", name, advice, catalog.ErrNotFound)
+	return advice
 }
 
 func (p *product) findVersion(name string) (*version, error) {

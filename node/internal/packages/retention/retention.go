@@ -67,7 +67,7 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 	var old, next catalog.Settings
 	_, err := cluster.ChangeSettings(ctx, s.cluster, s.fsm, catalog.SectionRetention, func() (_ raftfsm.Command, err error) {
 		old = s.fsm.Settings()
-		if next, err = s.changed(old, r); err != nil {
+		if next, err = s.Changed(old, r); err != nil {
 			return nil, err
 		}
 		cmd := raftfsm.ChangeSettings{}
@@ -118,8 +118,8 @@ func pinTagsText(s catalog.Settings) string { return strings.Join(s.PinPatterns(
 
 func isNoTag(pattern string) bool { return pattern == "" }
 
-// changed returns the settings with the rules and tags of a request.
-func (s *Service) changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Settings, error) {
+// Changed returns the settings with the rules and tags of a request.
+func (s *Service) Changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Settings, error) {
 	sendsDefaultBack := r.PinTags != nil && settings.PinTags == nil && slices.Equal(catalog.ParsePinTags(*r.PinTags), catalog.DefaultPinTags)
 	if r.PinTags != nil && !sendsDefaultBack {
 		old := settings
@@ -168,7 +168,7 @@ func (s *Service) checkFilters(rules []catalog.RetentionRule) error {
 // PreviewRetention returns which packages the rules would delete, now and later: the rules in the request, or the rules of the cluster
 // if the request has none.
 func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) (api.RetentionPreview, error) {
-	settings, err := s.changed(s.fsm.Settings(), r)
+	settings, err := s.Changed(s.fsm.Settings(), r)
 	if err != nil {
 		return api.RetentionPreview{}, err
 	}

@@ -18,7 +18,7 @@ func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.I
 	var next []string
 	_, err := cluster.ChangeSettings(ctx, s.cluster, s.fsm, catalog.SectionIgnored, func() (_ raftfsm.Command, err error) {
 		old := s.fsm.Settings().IgnoredModules
-		if next, err = changedPatterns(old, r); err != nil || slices.Equal(old, next) {
+		if next, err = ChangedPatterns(old, r); err != nil || slices.Equal(old, next) {
 			return nil, err
 		}
 		slices.Sort(next)
@@ -30,8 +30,8 @@ func (s *Service) IgnoreModules(ctx context.Context, r api.IgnoreRequest) (api.I
 	return api.IgnoredModules{Ignored: append([]string{}, next...)}, nil
 }
 
-// changedPatterns returns a copy of the patterns with the changes of a request.
-func changedPatterns(old []string, r api.IgnoreRequest) ([]string, error) {
+// ChangedPatterns returns a copy of the patterns with the changes of a request.
+func ChangedPatterns(old []string, r api.IgnoreRequest) ([]string, error) {
 	next := slices.Clone(old)
 	for _, p := range r.Add {
 		if p = strings.TrimSpace(p); strings.Trim(p, "*") == "" {

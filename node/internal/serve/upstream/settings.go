@@ -41,29 +41,38 @@ func (s Settings) ListUpstreams(ctx context.Context) (api.Upstreams, error) {
 
 // AddUpstream completes the upstream and stores it. It does not contact the server.
 func (s Settings) AddUpstream(ctx context.Context, r api.AddUpstreamRequest) (api.Upstreams, error) {
-	u, err := r.Complete()
+	u, err := s.CheckUpstream(r.Upstream)
 	if err != nil {
 		return api.Upstreams{}, err
-	}
-	isStored := slices.ContainsFunc(s.cfg.Catalog.Upstreams(), func(stored catalog.Upstream) bool { return reflect.DeepEqual(stored, u) })
-	if u.SeesEveryUnknownName() && !isStored {
-		return api.Upstreams{}, errUnfiltered(u)
-	}
-	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
-		return api.Upstreams{}, fmt.Errorf("upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----): %w", u.Name, catalog.ErrInvalid)
-	}
-	for _, name := range []string{u.Secret, u.ProxySecret} {
-		// The operator may have written the secret itself. So it is neither stored nor quoted in the error, which the audit log gets.
-		if _, err := s.cfg.Environment.Secret(name); name != "" && err != nil {
-			return api.Upstreams{}, fmt.Errorf("upstream %s: node %s cannot read a secret with this name: "+
-				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME: %w", u.Name, s.Node, catalog.ErrInvalid)
-		}
 	}
 	if err := s.change(ctx, raftfsm.AddUpstream{Upstream: u, Replace: r.Replace}); err != nil {
 		return api.Upstreams{}, err
 	}
 	audit.Describe(ctx, "set the upstream %s to %s (%s)", u.Name, u.URL, strings.Join(append([]string{string(u.Protocol)}, u.Details()...), "; "))
 	return s.ListUpstreams(ctx)
+}
+
+// CheckUpstream completes an upstream that an operator has written, and returns an error if it must not be stored.
+func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, error) {
+	u, err := written.Complete()
+	if err != nil {
+		return u, err
+	}
+	isStored := slices.ContainsFunc(s.cfg.Catalog.Upstreams(), func(stored catalog.Upstream) bool { return reflect.DeepEqual(stored, u) })
+	if u.SeesEveryUnknownName() && !isStored {
+		return u, errUnfiltered(u)
+	}
+	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
+		return u, fmt.Errorf("upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----): %w", u.Name, catalog.ErrInvalid)
+	}
+	for _, name := range []string{u.Secret, u.ProxySecret} {
+		// The operator may have written the secret itself. So it is neither stored nor quoted in the error, which the audit log gets.
+		if _, err := s.cfg.Environment.Secret(name); name != "" && err != nil {
+			return u, fmt.Errorf("upstream %s: node %s cannot read a secret with this name: "+
+				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME: %w", u.Name, s.Node, catalog.ErrInvalid)
+		}
+	}
+	return u, nil
 }
 
 // errUnfiltered asks the operator which names an upstream may see.

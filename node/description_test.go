@@ -36,6 +36,13 @@ func testDescription(t *testing.T, n *testNode) {
 		t.Fatal(err)
 	}
 	d := described{n, doc, map[string]string{"id": string(id), "digest": f.digest().String(), "name": f.path, "no": "0", "number": "1", "kind": "heap", "system": runtime.GOOS + "-" + runtime.GOARCH}}
+	for name, schema := range doc.Components.Schemas {
+		for field, property := range schema.Value.Properties {
+			if property.Value.Description == "" {
+				t.Errorf("the field %s of %s has no description: see TestDescriptions in symhttp/openapi", field, name)
+			}
+		}
+	}
 	query := map[string]string{
 		"/api/v1/find":          "q=" + url.QueryEscape(f.lookup()) + "&name=" + f.path,
 		"/api/v1/packages":      "product=app&version=1&state=good&limit=2",

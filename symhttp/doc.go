@@ -18,7 +18,7 @@
 //
 // A route of /api/v1 needs changes in four files:
 //
-//  1. In internal/api, write the JSON types and the method of the client.
+//  1. In internal/api, write the JSON types and the method of the client. Comment each field, and run `go test ./symhttp/openapi -update`.
 //  2. In the file of a group, such as apiv1/retention.go, add a method to the interface, and a row with path, role, audit setting,
 //     handler and summary. Make the handler with [Show] if the request has no input, with [Query] for parameters, or with [Change]
 //     for a JSON body. Add [Strict] if a misspelt field would remove a limit.

@@ -17,8 +17,8 @@ const (
 
 // ClusterAccess answers GET /api/v1/cluster/access, and an AccessRequest.
 type ClusterAccess struct {
-	API       string `json:"api"`               // commands, pushes and metrics
-	Debuggers string `json:"debuggers"`         // lookups of symbols
+	API       string `json:"api"`               // commands, pushes and metrics; one of the Access constants
+	Debuggers string `json:"debuggers"`         // lookups of symbols; one of the Access constants
 	Sources   string `json:"sources,omitempty"` // AccessToken if source files need a token, even if symbols do not
 	Warning   string `json:"warning,omitempty"` // after a change that leaves the limit of a token useless
 
@@ -39,15 +39,15 @@ func NewClusterAccess(a catalog.Access, localOnly bool) ClusterAccess {
 
 // AccessRequest is the body of POST /api/v1/cluster/access. Empty fields do not change the setting.
 type AccessRequest struct {
-	API       string `json:"api,omitempty"`
-	Debuggers string `json:"debuggers,omitempty"`
-	Sources   string `json:"sources,omitempty"`
+	API       string `json:"api,omitempty"`       // for commands, pushes and metrics; one of the Access constants
+	Debuggers string `json:"debuggers,omitempty"` // for symbol downloads; one of the Access constants
+	Sources   string `json:"sources,omitempty"`   // for source files; one of the Access constants
 }
 
 // A Token describes a token without its secret. Only the answer to a TokenRequest has the secret.
 type Token struct {
-	ID       string       `json:"id"`
-	Label    string       `json:"label"`
+	ID       string       `json:"id"`    // identifies the token without revealing it
+	Label    string       `json:"label"` // says who uses the token
 	Role     catalog.Role `json:"role"`
 	Products []string     `json:"products,omitempty"` // that a pusher may change, or a reader may read; none means all of them
 	Debugger bool         `json:"debugger,omitempty"` // the token can only read symbols
@@ -60,8 +60,8 @@ type Token struct {
 	NoSources bool     `json:"no_sources,omitempty"` // a reader gets no source files
 	PusherOf  []string `json:"pusher_of,omitempty"`  // products for which a push-only token has the full pusher role
 
-	Owner    string `json:"owner,omitempty"` // the single sign-on user whose session or personal token this is
-	Personal bool   `json:"personal,omitempty"`
+	Owner    string `json:"owner,omitempty"`    // the single sign-on user whose session or personal token this is
+	Personal bool   `json:"personal,omitempty"` // its owner has created it after single sign-on
 
 	OwnerNames []string `json:"owner_names,omitempty"` // other addresses and names of the owner, which may be unverified
 }
@@ -82,16 +82,16 @@ func NewToken(t catalog.Token, now time.Time) Token {
 type TokenRequest struct {
 	Label    string       `json:"label"` // name of the user or job with the token; 1 to 128 bytes
 	Role     catalog.Role `json:"role"`
-	Products []string     `json:"products,omitempty"` // of a pusher or reader
-	Debugger bool         `json:"debugger,omitempty"` // the role must be reader
-	Lifetime int64        `json:"lifetime_ms,omitempty"`
+	Products []string     `json:"products,omitempty"`    // of a pusher or reader
+	Debugger bool         `json:"debugger,omitempty"`    // the role must be reader
+	Lifetime int64        `json:"lifetime_ms,omitempty"` // in milliseconds; 0 means that it never expires
 
 	NoSources bool `json:"no_sources,omitempty"` // a reader gets no source files
 }
 
 // TokenResponse answers a TokenRequest.
 type TokenResponse struct {
-	Secret string `json:"secret"`
+	Secret string `json:"secret"` // the token itself, which no other response contains
 	Token
 
 	Warning string `json:"warning,omitempty"` // why the limit of the token protects nothing yet
@@ -100,8 +100,8 @@ type TokenResponse struct {
 
 // LimitHints say how the limit of a new token or rule may give less or more than the operator expects.
 type LimitHints struct {
-	Warnings []string `json:"warnings,omitempty"`
-	Notes    []string `json:"notes,omitempty"`
+	Warnings []string `json:"warnings,omitempty"` // what may not work as intended
+	Notes    []string `json:"notes,omitempty"`    // what else the operator should know
 }
 
 // TokensResponse answers GET /api/v1/tokens. It omits expired tokens of CI jobs.
@@ -111,7 +111,7 @@ type TokensResponse struct {
 
 // RevokeRequest is the body of POST /api/v1/tokens/revoke. Tokens has ids or labels.
 type RevokeRequest struct {
-	Tokens []string `json:"tokens"`
+	Tokens []string `json:"tokens"`          // IDs or labels
 	Owner  string   `json:"owner,omitempty"` // instead of Tokens: all sessions and personal tokens of the person with this name
 }
 

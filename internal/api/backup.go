@@ -25,8 +25,8 @@ type BlobsResponse struct {
 type BlobState struct {
 	Packed   catalog.Packed   `json:"packed,omitzero"`
 	Holders  []catalog.NodeID `json:"holders,omitempty"`
-	InBucket bool             `json:"in_bucket,omitempty"`
-	Cold     bool             `json:"cold,omitempty"` // only the bucket should have it
+	InBucket bool             `json:"in_bucket,omitempty"` // the bucket has a copy
+	Cold     bool             `json:"cold,omitempty"`      // only the bucket should have it
 }
 
 // Backup streams a backup file of the catalog, size bytes. The caller closes the

@@ -11,23 +11,23 @@ import (
 // ClusterStatus is GET /api/v1/cluster and the one line of `cluster status --json`.
 type ClusterStatus struct {
 	ClusterID  catalog.ClusterID `json:"cluster_id"`
-	AnsweredBy catalog.NodeID    `json:"answered_by"` // the node that was asked
-	Leader     catalog.NodeID    `json:"leader"`      // empty when there is none
-	Term       uint64            `json:"term"`
-	Healthy    bool              `json:"healthy"`
+	AnsweredBy catalog.NodeID    `json:"answered_by"`       // the node that was asked
+	Leader     catalog.NodeID    `json:"leader"`            // empty when there is none
+	Term       uint64            `json:"term"`              // of Raft; it grows with each election
+	Healthy    bool              `json:"healthy"`           // nothing needs attention; otherwise see Reasons
 	Tolerates  int               `json:"tolerates"`         // members that may fail with nothing lost and writes going on
 	Reasons    []string          `json:"reasons,omitempty"` // why it is not healthy
 	Replicas   int               `json:"replicas"`
-	Commit     uint64            `json:"commit_index"`
-	Blobs      int               `json:"blobs"`                // referenced
-	Under      int               `json:"under_replicated"`     // of those, with fewer copies than wanted; at most, just after a member was removed
-	Lost       int               `json:"lost_blobs,omitempty"` // of those, without a copy on a running member
-	Packages   map[string]int    `json:"packages,omitempty"`   // by state
-	MailQueue  int               `json:"mail_queue"`
-	Feature    int               `json:"feature"` // level of the commands and rows in use
-	Layout     uint64            `json:"layout_version"`
-	Moving     int               `json:"layouts_kept,omitempty"` // earlier layouts that members still move away from
-	Paused     bool              `json:"repair_paused,omitempty"`
+	Commit     uint64            `json:"commit_index"`                 // index of the last committed Raft log entry
+	Blobs      int               `json:"blobs"`                        // number of blobs that packages refer to
+	Under      int               `json:"under_replicated"`             // of those, with fewer copies than wanted; at most, just after a member was removed
+	Lost       int               `json:"lost_blobs,omitempty"`         // of those, without a copy on a running member
+	Packages   map[string]int    `json:"packages,omitempty"`           // by state
+	MailQueue  int               `json:"mail_queue"`                   // number of pending notifications
+	Feature    int               `json:"feature"`                      // level of the commands and rows in use
+	Layout     uint64            `json:"layout_version"`               // version of the replica placement
+	Moving     int               `json:"layouts_kept,omitempty"`       // earlier layouts that members still move away from
+	Paused     bool              `json:"repair_paused,omitempty"`      // background repair is paused
 	Frozen     int64             `json:"retiring_frozen_ms,omitempty"` // no blob is retired for so long
 	Access     ClusterAccess     `json:"access,omitzero"`
 	Alarms     []catalog.Alarm   `json:"alarms"`
@@ -59,27 +59,27 @@ func (c *Client) Copies(ctx context.Context) (RunningCopies, error) {
 // A NodeStatus is one member of a ClusterStatus.
 type NodeStatus struct {
 	ID           catalog.NodeID `json:"id"`
-	Name         string         `json:"name"`
-	Role         string         `json:"role"`  // voter, nonvoter
-	State        string         `json:"state"` // alive, suspect, dead, left, draining
-	HTTPAddr     string         `json:"http_addr"`
-	PeerAddr     string         `json:"peer_addr"`
-	GossipAddr   string         `json:"gossip_addr"`
+	Name         string         `json:"name"`        // of the node
+	Role         string         `json:"role"`        // its role in Raft; one of: voter, nonvoter
+	State        string         `json:"state"`       // whether it runs; one of: alive, suspect, dead, left, draining
+	HTTPAddr     string         `json:"http_addr"`   // for clients, as HOST:PORT
+	PeerAddr     string         `json:"peer_addr"`   // for Raft and replication
+	GossipAddr   string         `json:"gossip_addr"` // for gossip and joining
 	Zone         string         `json:"zone"`
-	Version      string         `json:"version"`
+	Version      string         `json:"version"` // of symkeep on the node
 	AppliedIndex uint64         `json:"applied_index"`
-	Synced       bool           `json:"synced"`
-	JoinedAt     time.Time      `json:"joined_at,omitzero"`
+	Synced       bool           `json:"synced"`              // it has fetched its replicas since it joined
+	JoinedAt     time.Time      `json:"joined_at,omitzero"`  // when it became a member
 	Missing      int            `json:"missing"`             // blobs it should hold and does not yet
 	Comparing    bool           `json:"comparing,omitempty"` // it does not know all of Missing yet, since its start
-	LastContact  int64          `json:"last_contact_ms"`     // -1 when never
+	LastContact  int64          `json:"last_contact_ms"`     // milliseconds since it last responded; -1 if it never has
 
-	Lag         uint64         `json:"applied_lag"` // log entries behind the leader's commit index
-	Feature     int            `json:"feature"`     // highest level its build understands
-	Weight      int            `json:"weight"`
+	Lag         uint64         `json:"applied_lag"`              // log entries behind the leader's commit index
+	Feature     int            `json:"feature"`                  // highest level its build understands
+	Weight      int            `json:"weight"`                   // its relative share of the replicas
 	MissBytes   int64          `json:"missing_bytes"`            // packed bytes of Missing
 	Holds       int64          `json:"blobs"`                    // copies on it
-	HoldsBytes  int64          `json:"blob_bytes"`               // packed
+	HoldsBytes  int64          `json:"blob_bytes"`               // their compressed size
 	Queue       int            `json:"repair_queue"`             // blobs to bring, compare or remove
 	Quarantined int            `json:"quarantined"`              // damaged copies kept aside
 	Orphans     int            `json:"orphans"`                  // copies the catalog knows nothing of
@@ -97,7 +97,7 @@ func (s NodeStatus) Running() bool { return s.State == "alive" || s.State == "dr
 // A DrainProgress says how far a draining member is.
 type DrainProgress struct {
 	Blobs    int64 `json:"blobs"`    // copies still listed on it
-	Bytes    int64 `json:"bytes"`    // packed
+	Bytes    int64 `json:"bytes"`    // their compressed size
 	Needed   int64 `json:"needed"`   // of them, those without which a blob would have too few copies
 	Finished bool  `json:"finished"` // nothing is needed: it can be removed
 }
@@ -105,10 +105,10 @@ type DrainProgress struct {
 // A DiskStatus is how full and how fast a node's disk is.
 type DiskStatus struct {
 	Used   int64   `json:"used_bytes"`
-	Avail  int64   `json:"avail_bytes"`
-	Share  float64 `json:"share"` // used part and what is promised to files on their way; over 1 if others took that space
-	Level  string  `json:"level"` // ok, warn, no-rebalance, no-ingest, read-only
-	SyncMS int64   `json:"fsync_p99_ms"`
+	Avail  int64   `json:"avail_bytes"`  // free space in bytes
+	Share  float64 `json:"share"`        // used part and what is promised to files on their way; over 1 if others took that space
+	Level  string  `json:"level"`        // how full the disk is; one of: ok, warn, no-rebalance, no-ingest, read-only
+	SyncMS int64   `json:"fsync_p99_ms"` // 99th percentile of the time to sync a write, in milliseconds
 
 	// Exhausted says that there is no space even for dumps, indexes and files from upstreams.
 	Exhausted bool `json:"exhausted,omitempty"`
@@ -119,7 +119,7 @@ type DiskStatus struct {
 // ClusterJoinRequest is POST /api/v1/cluster/join: it tells a running fresh node
 // to join the cluster that these gossip addresses belong to.
 type ClusterJoinRequest struct {
-	Addrs []string `json:"addrs"`
+	Addrs []string `json:"addrs"` // gossip addresses of members, as HOST:PORT
 }
 
 // NodeRequest names a member by id or name, for remove, drain, maintenance and

@@ -18,7 +18,7 @@ type ClientSettings struct {
 	URL    string        `json:"url,omitempty"` // of the cluster; missing if no operator has set it
 	Access ClusterAccess `json:"access"`
 
-	Certificate string   `json:"certificate,omitempty"` // kind of this node's certificate; missing if the node has no HTTPS
+	Certificate string   `json:"certificate,omitempty"` // kind of this node's certificate, missing if it has no HTTPS; one of the Certificate constants
 	Authority   string   `json:"authority,omitempty"`   // content of ca.crt, for CertificateOwn
 	Nodes       []string `json:"nodes,omitempty"`       // host:port of the running members; missing if debuggers need a token
 }
@@ -119,14 +119,14 @@ type DebuggerRequests struct {
 
 // A DebuggerRequest is one request of a debugger.
 type DebuggerRequest struct {
-	Time   time.Time `json:"time"`
+	Time   time.Time `json:"time"` // when it arrived
 	Node   string    `json:"node"`
 	Client string    `json:"client,omitempty"` // User-Agent header
-	Method string    `json:"method"`
+	Method string    `json:"method"`           // the HTTP method
 	Path   string    `json:"path"`             // without a token
 	Status int       `json:"status,omitempty"` // HTTP status; 0 if the connection was reset
 
-	// Withheld says which part of the files was closed to the request, if that is why it got nothing.
+	// Withheld says which part of the files was closed to the request, if that is why it got nothing. One of the Withheld constants.
 	Withheld string `json:"withheld,omitempty"`
 
 	// RefusedCertificate means that the client closed an HTTPS connection before a request. Only Time and Node are set then.

@@ -61,8 +61,8 @@ type SystemInfo struct {
 
 // CrashInfo says why a process crashed.
 type CrashInfo struct {
-	Type    string `json:"type,omitempty"` // such as EXCEPTION_ACCESS_VIOLATION_WRITE
-	Address *Hex   `json:"address,omitempty"`
+	Type    string `json:"type,omitempty"`            // such as EXCEPTION_ACCESS_VIOLATION_WRITE
+	Address *Hex   `json:"address,omitempty"`         // where the fault occurred
 	Thread  *int   `json:"crashing_thread,omitempty"` // index in the threads
 	Cause   Cause  `json:"cause,omitzero"`
 	// ExceptionFrame is the Frame of the StackException that the node has chosen as the cause.
@@ -75,12 +75,12 @@ type CrashInfo struct {
 
 // A CrashModule is an image that the process had loaded.
 type CrashModule struct {
-	Name    string      `json:"name"`             // base name
-	Base    Hex         `json:"base,omitempty"`   // the address in the process from which offsets count
-	Size    Hex         `json:"size,omitempty"`   // 0 if the report does not tell
-	Keys    []ModuleKey `json:"keys,omitempty"`   // none if the report has no id of it
-	System  bool        `json:"system,omitempty"` // as in ModuleReport
-	Vendor  bool        `json:"vendor,omitempty"`
+	Name    string      `json:"name"`              // base name
+	Base    Hex         `json:"base,omitempty"`    // the address in the process from which offsets count
+	Size    Hex         `json:"size,omitempty"`    // 0 if the report does not tell
+	Keys    []ModuleKey `json:"keys,omitempty"`    // none if the report has no id of it
+	System  bool        `json:"system,omitempty"`  // as in ModuleReport
+	Vendor  bool        `json:"vendor,omitempty"`  // as in ModuleReport
 	Problem string      `json:"problem,omitempty"` // why it has no keys
 	// File selects among the builds of a module without keys. It is the path of a pushed file, optionally after its package ID and a slash.
 	File string `json:"file,omitempty"`
@@ -109,14 +109,14 @@ type CrashModule struct {
 
 // A ModuleGap is a range of offsets that don't belong to the module. End is exclusive.
 type ModuleGap struct {
-	Start Hex `json:"start"`
-	End   Hex `json:"end"`
+	Start Hex `json:"start"` // the first offset
+	End   Hex `json:"end"`   // the offset after the last one
 }
 
 // A CrashExport names the exported function that contains one byte of code.
 type CrashExport struct {
-	Offset Hex    `json:"offset"`
-	Name   string `json:"name"`
+	Offset Hex    `json:"offset"` // from the base of the module
+	Name   string `json:"name"`   // of the function
 }
 
 // ExportAt returns the name that Exports has for an offset, or an empty text.
@@ -129,7 +129,7 @@ func (m *CrashModule) ExportAt(offset uint64) string {
 
 // A CrashRule describes one byte of code.
 type CrashRule struct {
-	Offset Hex    `json:"offset"`
+	Offset Hex    `json:"offset"`         // from the base of the module
 	Rule   []byte `json:"rule,omitempty"` // as package cfi encodes it
 	Call   bool   `json:"call,omitempty"` // it is the last byte of a call
 }
@@ -142,16 +142,16 @@ type ModuleKey struct {
 
 // A CrashThread has either the frames that a report lists, or the registers and the stack from a dump.
 type CrashThread struct {
-	ID     uint64       `json:"id,omitempty"`
-	Name   string       `json:"name,omitempty"`
+	ID     uint64       `json:"id,omitempty"`   // the thread ID in the process
+	Name   string       `json:"name,omitempty"` // the thread's name, if it has one
 	Frames []CrashFrame `json:"frames,omitempty"`
 	// Incomplete says why Frames is not the whole stack.
 	Incomplete string `json:"incomplete,omitempty"`
 
 	Registers map[string]Hex `json:"registers,omitempty"` // named as by rust-minidump. On arm64, vg is the SVE vector length in 8-byte units
 	StackAt   Hex            `json:"stack_at,omitempty"`  // the address of Stack
-	Stack     []byte         `json:"stack,omitempty"`
-	Cut       bool           `json:"cut,omitempty"` // the dump or the sender has left out the outer part of the stack
+	Stack     []byte         `json:"stack,omitempty"`     // the memory of the stack
+	Cut       bool           `json:"cut,omitempty"`       // the dump or the sender has left out the outer part of the stack
 	// Interrupted is the stack of the code that a signal interrupted, if the handler runs on an alternate stack.
 	InterruptedAt Hex    `json:"interrupted_at,omitempty"`
 	Interrupted   []byte `json:"interrupted,omitempty"`
@@ -164,9 +164,9 @@ type CrashThread struct {
 // A GoThread says where a thread has switched between the stack of its goroutine and the system stack, on which C code and parts of
 // Go's runtime run.
 type GoThread struct {
-	G    Hex `json:"g,omitempty"`   // the address of the runtime's record of the goroutine; 0 if the thread runs none
-	Low  Hex `json:"low,omitempty"` // Low and High are the bounds of the stack of the goroutine
-	High Hex `json:"high,omitempty"`
+	G    Hex `json:"g,omitempty"`    // the address of the runtime's record of the goroutine; 0 if the thread runs none
+	Low  Hex `json:"low,omitempty"`  // Low and High are the bounds of the stack of the goroutine
+	High Hex `json:"high,omitempty"` // the upper bound
 	// PC, SP and LR are the registers with which the goroutine has last left its stack.
 	PC       Hex `json:"pc,omitempty"`
 	SP       Hex `json:"sp,omitempty"`
@@ -242,15 +242,15 @@ type CrashFrame struct {
 
 // A CodeRange is a place in the section .text of an ELF file, or in the mapping of an executable segment. The size tells which.
 type CodeRange struct {
-	Size   Hex `json:"size"`
-	Offset Hex `json:"offset"`
+	Size   Hex `json:"size"`   // of the section or the mapping
+	Offset Hex `json:"offset"` // from its start
 }
 
 // UnnamedProgram is the name of the module for addresses in a program that is not position-independent, if the report does not name it.
 // The node looks for it among the files of the product and version.
 const UnnamedProgram = "unnamed-program"
 
-// Hex is a number that JSON has as a text such as "0x1f", because JavaScript rounds large numbers.
+// Hex is written as a text such as "0x1f", because JavaScript rounds large numbers.
 type Hex uint64
 
 // String returns the number as JSON has it.

@@ -8,15 +8,15 @@ const MaxStackExceptions = 16
 // A StackException is a Windows exception record found in a thread's stack memory, for example because the exception filter is showing a
 // dialog. Handled exceptions leave such records behind too, so the node checks that unwinding the stack reaches it.
 type StackException struct {
-	Instruction Hex   `json:"instruction"`
-	Frame       Hex   `json:"frame"` // an address in the frame of the function that raised it
+	Instruction Hex   `json:"instruction"` // the address of the instruction that raised it
+	Frame       Hex   `json:"frame"`       // an address in the frame of the function that raised it
 	Cause       Cause `json:"cause,omitzero"`
 	ThrowInfo   Hex   `json:"throw_info,omitempty"` // as in Crash
 
 	// If Registers are set, the exception is the crash, and its stack starts with them. Otherwise it only explains an abort.
 	Registers map[string]Hex `json:"registers,omitempty"`
-	Type      string         `json:"type,omitempty"` // as in CrashInfo
-	Address   Hex            `json:"address,omitempty"`
+	Type      string         `json:"type,omitempty"`    // as in CrashInfo
+	Address   Hex            `json:"address,omitempty"` // as in CrashInfo
 }
 
 // AdoptException makes the StackException at the given frame address the cause of the crash. It does nothing if there is no such

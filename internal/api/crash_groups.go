@@ -45,7 +45,7 @@ type BuildVersion struct {
 	Product   string            `json:"product,omitempty"`
 	Version   string            `json:"version,omitempty"`
 	Commit    string            `json:"commit,omitempty"`
-	CommitURL string            `json:"commit_url,omitempty"`
+	CommitURL string            `json:"commit_url,omitempty"` // web page of the commit
 	Package   catalog.PackageID `json:"package,omitempty"`
 }
 
@@ -82,7 +82,7 @@ type Signature struct {
 
 // CrashGroups has the crashes of many files.
 type CrashGroups struct {
-	Crashes int          `json:"crashes"`
+	Crashes int          `json:"crashes"`           // number of crashes in all groups
 	Groups  []CrashGroup `json:"groups"`            // the largest first
 	Failed  []UnreadFile `json:"failed,omitempty"`  // files that are or may contain crashes
 	Skipped []UnreadFile `json:"skipped,omitempty"` // files of other kinds
@@ -95,9 +95,9 @@ type CrashGroups struct {
 // A CrashGroup has the crashes with one signature.
 type CrashGroup struct {
 	Signature Signature      `json:"signature"` // of the example
-	Count     int            `json:"count"`
-	Guessed   int            `json:"guessed"`  // crashes whose signature may be wrong
-	Versions  []CrashCount   `json:"versions"` // the most frequent first
+	Count     int            `json:"count"`     // number of crashes
+	Guessed   int            `json:"guessed"`   // crashes whose signature may be wrong
+	Versions  []CrashCount   `json:"versions"`  // the most frequent first
 	Example   CrashExample   `json:"example"`
 	Crashes   []GroupedCrash `json:"crashes"`
 
@@ -111,7 +111,7 @@ type CrashGroup struct {
 
 // A CrashDifference is a property that is not the same for all crashes of a group.
 type CrashDifference struct {
-	By     string       `json:"by"`
+	By     string       `json:"by"` // the property that differs; one of the By constants
 	Counts []CrashCount `json:"counts"`
 }
 
@@ -138,27 +138,27 @@ func (g CrashGroup) CountBy(property func(GroupedCrash) string) (counts []CrashC
 
 // A CrashCount says how many crashes of a group have a version, or another property.
 type CrashCount struct {
-	Name  string `json:"name"`
-	Count int    `json:"count"`
+	Name  string `json:"name"`  // the version or other value
+	Count int    `json:"count"` // number of crashes
 }
 
 // A CrashExample is the stack of one crash of a group. If there are very many groups, the last ones have no frames.
 type CrashExample struct {
-	File string `json:"file"`
+	File string `json:"file"` // that contains the crash
 	Stack
 }
 
 // A GroupedCrash is one file of a group.
 type GroupedCrash struct {
-	File   string       `json:"file"`
+	File   string       `json:"file"` // that contains the crash
 	Build  CrashedBuild `json:"build,omitzero"`
 	System SystemInfo   `json:"system_info"`
 	Info   CrashInfo    `json:"crash_info"`
 	Place  string       `json:"place,omitempty"` // as in Signature
-	Guess  string       `json:"guess,omitempty"`
+	Guess  string       `json:"guess,omitempty"` // as in Signature
 
-	Within  string `json:"within,omitempty"` // as in Signature
-	Blocked string `json:"blocked,omitempty"`
+	Within  string `json:"within,omitempty"`  // as in Signature
+	Blocked string `json:"blocked,omitempty"` // as in Signature
 	// Signature is the id of this crash. A group may join several ids, such as the overflows of one parser.
 	Signature string `json:"signature_id,omitempty"`
 	Path      int    `json:"path"` // index in the paths of the group
@@ -166,6 +166,6 @@ type GroupedCrash struct {
 
 // An UnreadFile is a file that is in no group.
 type UnreadFile struct {
-	File    string `json:"file"`
-	Problem string `json:"problem"`
+	File    string `json:"file"`    // its name
+	Problem string `json:"problem"` // why it could not be read
 }

@@ -28,9 +28,9 @@ func (c *Client) RecordDependencies(ctx context.Context, r ReleaseRequest) (Rele
 
 // A RecordedDependency is a shipped binary whose symbols are kept as long as the version that ships it.
 type RecordedDependency struct {
-	ID       string `json:"id"` // tells apart binaries with the same name
-	File     string `json:"file"`
-	Platform string `json:"platform,omitempty"`
+	ID       string `json:"id"`                 // tells apart binaries with the same name
+	File     string `json:"file"`               // name of the shipped binary
+	Platform string `json:"platform,omitempty"` // such as "Linux arm64"
 
 	// The build that provides the symbols now. Both are empty if there is none that the caller may read.
 	Product string `json:"product,omitempty"`
@@ -44,9 +44,9 @@ type RecordedDependency struct {
 
 // An Inheritance says how much the inherited records of a version keep, apart from its own packages.
 type Inheritance struct {
-	Files    int   `json:"files"` // shipped binaries
-	Packages int   `json:"packages"`
-	Bytes    int64 `json:"bytes"` // of those packages, uncompressed
+	Files    int   `json:"files"`    // shipped binaries
+	Packages int   `json:"packages"` // that are kept for them
+	Bytes    int64 `json:"bytes"`    // of those packages, uncompressed
 }
 
 // RecordedDependencies is the response to a DependenciesRequest.

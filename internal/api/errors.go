@@ -16,7 +16,7 @@ type ErrorBody struct {
 
 // An Error says why.
 type Error struct {
-	Code    string `json:"code"`    // stable, one of the Code constants
+	Code    string `json:"code"`    // the kind of error, which never changes its meaning; one of the Code constants
 	Message string `json:"message"` // what was found, what was expected, what to do
 	Node    string `json:"node,omitempty"`
 

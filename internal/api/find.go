@@ -63,7 +63,7 @@ const (
 
 // FindResponse answers a FindQuery: who has a key, or why nobody does.
 type FindResponse struct {
-	Query string      `json:"query"`
+	Query string      `json:"query"` // as in the request
 	Keys  []string    `json:"keys"`  // lookup paths the query can mean
 	Found []FoundFile `json:"found"` // the served file, a few others, and then those of the releases in In
 
@@ -108,7 +108,7 @@ func (a *FindResponse) IsUnknownBuild() bool {
 type FoundFile struct {
 	Path      string            `json:"path"`
 	Served    bool              `json:"served"` // this one answers the key
-	Key       string            `json:"key"`
+	Key       string            `json:"key"`    // the file's lookup path
 	Digest    catalog.Digest    `json:"sha256"`
 	Candidate catalog.Candidate `json:"candidate"`
 	Product   string            `json:"product"`
@@ -144,7 +144,7 @@ const (
 // A NearMiss is a key on record that is almost the one asked for.
 type NearMiss struct {
 	Relation Relation          `json:"relation"`
-	Key      string            `json:"key"`
+	Key      string            `json:"key"` // the similar lookup path
 	Package  catalog.PackageID `json:"package"`
 	State    catalog.State     `json:"state"` // of the package: good means that the key is served
 	Product  string            `json:"product"`

@@ -57,7 +57,7 @@ type KeyAnswer struct {
 	Arch    string  `json:"arch,omitempty"`
 	System  bool    `json:"system,omitempty"` // the module is part of the system
 	Role    KeyRole `json:"role,omitempty"`
-	Problem string  `json:"problem,omitempty"`
+	Problem string  `json:"problem,omitempty"` // why the module has no keys
 	*FindResponse
 }
 
@@ -80,15 +80,15 @@ type RoleAnswer struct {
 
 // A FindSummary counts the answers of a report.
 type FindSummary struct {
-	Keys     int            `json:"keys"`
-	Served   int            `json:"served"`
-	Answers  map[Answer]int `json:"answers"`
-	Modules  int            `json:"modules,omitempty"`
+	Keys     int            `json:"keys"`               // number of keys
+	Served   int            `json:"served"`             // keys that are served
+	Answers  map[Answer]int `json:"answers"`            // number of keys by answer
+	Modules  int            `json:"modules,omitempty"`  // number of modules
 	Complete int            `json:"complete,omitempty"` // modules that have all they need
 
 	// Modules of the system do not count above: only its vendor has their symbols.
 	System         int `json:"system,omitempty"`
-	SystemComplete int `json:"system_complete,omitempty"`
+	SystemComplete int `json:"system_complete,omitempty"` // system modules that have all they need
 }
 
 // IsComplete reports whether no file is missing.

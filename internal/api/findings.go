@@ -14,15 +14,15 @@ type FindingsResponse struct {
 // ClusterPolicy is GET /api/v1/cluster/policy, and answers a PolicyRequest. Both
 // lists are sorted.
 type ClusterPolicy struct {
-	Allow []string `json:"allow"`
-	Deny  []string `json:"deny"`
+	Allow []string `json:"allow"` // finding codes whose errors count as warnings
+	Deny  []string `json:"deny"`  // finding codes that count as errors
 }
 
 // PolicyRequest is POST /api/v1/cluster/policy: it replaces the lists that are set
 // here. A list that is empty but not nil ends the present one.
 type PolicyRequest struct {
-	Allow *[]string `json:"allow,omitempty"`
-	Deny  *[]string `json:"deny,omitempty"`
+	Allow *[]string `json:"allow,omitempty"` // finding codes whose errors count as warnings
+	Deny  *[]string `json:"deny,omitempty"`  // finding codes that count as errors
 }
 
 // NewClusterPolicy returns a policy in the form of an answer.

@@ -30,14 +30,14 @@ type NodeHistory struct {
 
 // DayDownloads counts debugger requests for binaries and debug symbols on one day.
 type DayDownloads struct {
-	Day       string `json:"day"` // such as 2026-12-31
-	Downloads int    `json:"downloads"`
-	Misses    int    `json:"misses"`
+	Day       string `json:"day"`       // such as 2026-12-31
+	Downloads int    `json:"downloads"` // requests that got a file
+	Misses    int    `json:"misses"`    // requests for missing files
 }
 
 // DayDiskUsage is the used space on a node's file system at the start of a day. For today, it is the current value.
 type DayDiskUsage struct {
-	Day  string `json:"day"`
+	Day  string `json:"day"` // such as 2026-12-31
 	Used int64  `json:"used_bytes"`
 }
 

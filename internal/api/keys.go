@@ -15,12 +15,12 @@ const (
 // KeysRequest is the body of POST /api/v1/cluster/keys. Each request runs the next step towards the goal.
 // Repeat it until KeysProgress.Done is set.
 type KeysRequest struct {
-	Goal string `json:"goal"`
+	Goal string `json:"goal"` // what to do with the cluster key; one of the Keys constants
 }
 
 // KeysProgress answers a KeysRequest.
 type KeysProgress struct {
-	Done    bool     `json:"done"`
+	Done    bool     `json:"done"`              // the goal is reached
 	Missing []string `json:"missing,omitempty"` // members for which the step has to wait, with the reason
 	Links   string   `json:"links"`             // forms of connections that the members open and accept
 

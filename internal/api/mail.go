@@ -5,8 +5,8 @@ import "context"
 // ClusterMail is GET /api/v1/cluster/mail, and answers a MailRequest: who is told of
 // verdicts and alarms, and in whose name.
 type ClusterMail struct {
-	From string   `json:"from"`
-	To   []string `json:"to"`
+	From string   `json:"from"`          // the sender's address
+	To   []string `json:"to"`            // the default recipients
 	URL  string   `json:"url,omitempty"` // of the cluster, as mails print it
 
 	HasAlarmRule bool `json:"has_alarm_rule,omitempty"` // a notification rule sends alarms
@@ -15,9 +15,9 @@ type ClusterMail struct {
 // MailRequest is POST /api/v1/cluster/mail: it replaces what is set here. A list that is
 // empty but not nil ends all mail.
 type MailRequest struct {
-	From *string   `json:"from,omitempty"`
-	To   *[]string `json:"to,omitempty"`
-	URL  *string   `json:"url,omitempty"` // an empty one removes the address
+	From *string   `json:"from,omitempty"` // the sender's address
+	To   *[]string `json:"to,omitempty"`   // the default recipients
+	URL  *string   `json:"url,omitempty"`  // an empty one removes the address
 }
 
 // Mail returns who is told.

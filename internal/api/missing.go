@@ -43,8 +43,8 @@ type MissingSymbols struct {
 // MissesOfDay is the number of requests for missing symbols on a day in UTC. Each symbol counts once per
 // client and hour.
 type MissesOfDay struct {
-	Day   string `json:"day"` // like 2026-12-31
-	Count int    `json:"count"`
+	Day   string `json:"day"`   // like 2026-12-31
+	Count int    `json:"count"` // number of requests
 }
 
 // A MissingSymbol is a file that debuggers requested and that neither a good package nor the cache of an upstream has.
@@ -69,13 +69,13 @@ type MissingSymbol struct {
 // IgnoreRequest is the body of POST /api/v1/missing/ignore. It changes the patterns of names that are
 // omitted.
 type IgnoreRequest struct {
-	Add    []string `json:"add,omitempty"`
-	Remove []string `json:"remove,omitempty"`
+	Add    []string `json:"add,omitempty"`    // file names, with * as a wildcard
+	Remove []string `json:"remove,omitempty"` // patterns to stop ignoring
 }
 
 // IgnoredModules answers an IgnoreRequest.
 type IgnoredModules struct {
-	Ignored []string `json:"ignored"`
+	Ignored []string `json:"ignored"` // all patterns after the change
 }
 
 // Missing returns the symbols that debuggers requested and no package has.

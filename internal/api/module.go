@@ -24,7 +24,7 @@ type ModuleBuild struct {
 	Version  string            `json:"version"`
 	Labels   map[string]string `json:"labels,omitempty"`
 	State    catalog.State     `json:"state"`
-	OpenedAt time.Time         `json:"opened_at"`
+	OpenedAt time.Time         `json:"opened_at"`         // when the push began
 	BuiltAt  time.Time         `json:"built_at,omitzero"` // as in catalog.Package
 	Also     []PackageName     `json:"also,omitempty"`    // the three oldest other good packages with this file
 
@@ -77,7 +77,7 @@ func (q SearchQuery) encode(textParam string) string {
 
 // ModuleNames answers GET /api/v1/modules. It has the names of files that begin with a prefix, in lower case.
 type ModuleNames struct {
-	Names []string `json:"names"`
+	Names []string `json:"names"`          // the matching file names
 	Next  int      `json:"next,omitempty"` // offset of the next page
 }
 
@@ -91,7 +91,7 @@ type FileMatches struct {
 	Names  []string      `json:"names"`  // names that contain the text, as in ModuleNames
 	Builds []ModuleBuild `json:"builds"` // files whose id begins with the text, if it has at least 4 hex digits
 
-	// The offsets at which these lists continue.
+	// NextNames and NextBuilds are the offsets at which these lists continue.
 	NextNames  int `json:"next_names,omitempty"`
 	NextBuilds int `json:"next_builds,omitempty"`
 }

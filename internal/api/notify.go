@@ -31,7 +31,7 @@ func (c *Client) SetNotifyRule(ctx context.Context, r catalog.NotifyRule) (Notif
 
 // RemoveNotifyRuleRequest is the body of POST /api/v1/cluster/notify/remove.
 type RemoveNotifyRuleRequest struct {
-	Name string `json:"name"`
+	Name string `json:"name"` // of the rule
 }
 
 // RemoveNotifyRule removes a rule, and returns the remaining rules.
@@ -54,15 +54,15 @@ const (
 
 // A QueuedNotice is a notification that at least one recipient did not get.
 type QueuedNotice struct {
-	ID       uint64              `json:"id"`
+	ID       uint64              `json:"id"`    // for a NotifyRetryRequest
 	State    catalog.NoticeState `json:"state"` // pending or dropped
 	About    string              `json:"about"` // such as "app 1.2" or "alarm disk-full"
 	Package  catalog.PackageID   `json:"package,omitempty"`
-	At       time.Time           `json:"at"` // time of the verdict or alarm
-	Attempts int                 `json:"attempts"`
-	Error    string              `json:"error,omitempty"` // of the last attempt
-	Told     []string            `json:"told,omitempty"`  // recipients that got it
-	GivenUp  []string            `json:"given_up,omitempty"`
+	At       time.Time           `json:"at"`                 // time of the verdict or alarm
+	Attempts int                 `json:"attempts"`           // number of attempts so far
+	Error    string              `json:"error,omitempty"`    // of the last attempt
+	Told     []string            `json:"told,omitempty"`     // recipients that got it
+	GivenUp  []string            `json:"given_up,omitempty"` // recipients that get it only after a retry
 }
 
 // NotifyQueue returns the notifications that at least one recipient did not get, at most limit of each state.
@@ -77,7 +77,7 @@ type NotifyRetryRequest struct {
 
 // NotifyRetryResponse has the number of notifications that are sent now.
 type NotifyRetryResponse struct {
-	Retried int `json:"retried"`
+	Retried int `json:"retried"` // number of notifications
 }
 
 // RetryNotices makes the cluster send notifications now.
@@ -102,7 +102,7 @@ type NotifyTestResponse struct {
 
 // A NotifyTestResult is the result for one address or rule.
 type NotifyTestResult struct {
-	Target string `json:"target"`
+	Target string `json:"target"`          // the address or rule that was tested
 	Error  string `json:"error,omitempty"` // empty if the message was accepted
 }
 

@@ -28,9 +28,9 @@ type OpenResponse struct {
 	Package   catalog.PackageID `json:"package"`
 	State     catalog.State     `json:"state"`
 	ClusterID catalog.ClusterID `json:"cluster_id"`
-	Index     uint64            `json:"index"`
+	Index     uint64            `json:"index"`             // log index at which the package was opened
 	Policy    *catalog.Policy   `json:"policy,omitempty"`  // that the package has
-	Sources   bool              `json:"sources,omitempty"` // as asked
+	Sources   bool              `json:"sources,omitempty"` // as in the request
 	Parts     bool              `json:"parts,omitempty"`   // every node accepts blobs in parts
 
 	// SimilarProduct is set if this package creates its product, and names an existing one that differs only in case or punctuation.
@@ -48,7 +48,7 @@ type FileEntry struct {
 // AddFilesRequest is POST /api/v1/packages/ID/files: the files numbered from
 // First. Requests hold at most MaxFilesPerRequest entries.
 type AddFilesRequest struct {
-	First int         `json:"first"`
+	First int         `json:"first"` // number of the first of these files in the package, counted from 0
 	Files []FileEntry `json:"files"`
 }
 
@@ -88,7 +88,7 @@ type ArchiveMember struct {
 
 // CommitRequest is POST /api/v1/packages/ID/commit.
 type CommitRequest struct {
-	Files int `json:"files"`
+	Files int `json:"files"` // number of files in the package
 }
 
 // CommitTime is the time that a commit gets beside that of any other request: the
@@ -101,7 +101,7 @@ func CommitTime(files int) time.Duration {
 // committed: upload those blobs again, then retry.
 type CommitResponse struct {
 	State   catalog.State    `json:"state"`
-	Index   uint64           `json:"index"`
+	Index   uint64           `json:"index"` // log index of the commit
 	Lacking []catalog.Digest `json:"lacking,omitempty"`
 }
 
@@ -215,7 +215,7 @@ func (q PackagesQuery) HasNewFilters() bool {
 // DeleteRequest is POST /api/v1/packages/ID/delete.
 type DeleteRequest struct {
 	By     string `json:"by,omitempty"`
-	Reason string `json:"reason,omitempty"`
+	Reason string `json:"reason,omitempty"` // recorded with the package
 
 	// UnlessProtected makes a deletion or purge fail with a conflict if the package is protected in any way. Set it for packages that
 	// a filter has selected, because one may have been pinned since.

@@ -23,7 +23,7 @@ type PersonalTokenRequest struct {
 
 // RevokePersonalTokenRequest is the body of POST /api/v1/personal-tokens/revoke.
 type RevokePersonalTokenRequest struct {
-	ID string `json:"id"`
+	ID string `json:"id"` // of the token
 }
 
 // PersonalTokens lists the tokens of the user who has logged in with single sign-on.

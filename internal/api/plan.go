@@ -88,9 +88,9 @@ func (r PlanRequest) Validate() error {
 
 // A PackagesPlan describes the effect of a change. It only counts packages that would change.
 type PackagesPlan struct {
-	Packages  []catalog.PackageID `json:"packages"` // packages that would change, newest first
-	Listed    []catalog.Package   `json:"listed"`   // the first PlanRequest.Listed of them
-	More      bool                `json:"more,omitempty"`
+	Packages  []catalog.PackageID `json:"packages"`               // packages that would change, newest first
+	Listed    []catalog.Package   `json:"listed"`                 // the first PlanRequest.Listed of them
+	More      bool                `json:"more,omitempty"`         // the query's limit was reached, so more packages may match
 	Pinned    int                 `json:"pinned"`                 // packages that would not be deleted, because they are protected
 	Kept      []catalog.Package   `json:"kept"`                   // the first PlanRequest.Listed of them, with the reason in Pin
 	Forbidden int                 `json:"forbidden,omitempty"`    // packages of products that the caller may not change

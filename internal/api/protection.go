@@ -31,12 +31,12 @@ type PinReleaseRequest struct {
 	Product string `json:"product"`
 	Version string `json:"version"`
 	By      string `json:"by,omitempty"`
-	Reason  string `json:"reason,omitempty"`
+	Reason  string `json:"reason,omitempty"` // recorded with the pin
 }
 
 // PinReleaseResponse is the response to a PinReleaseRequest.
 type PinReleaseResponse struct {
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []string `json:"warnings,omitempty"` // where the pin may not protect what the caller expects
 }
 
 // PinRelease pins a version, including its failed and future pushes.

@@ -24,10 +24,10 @@ type Retention struct {
 
 // TaggedPackages counts the packages that some tags pin.
 type TaggedPackages struct {
-	Packages int      `json:"packages"`
-	Bytes    int64    `json:"bytes"` // uncompressed
-	Tags     []string `json:"tags"`  // the newest first; at most MaxListedTags
-	MoreTags int      `json:"more_tags,omitempty"`
+	Packages int      `json:"packages"`            // number of packages
+	Bytes    int64    `json:"bytes"`               // uncompressed
+	Tags     []string `json:"tags"`                // the newest first; at most MaxListedTags
+	MoreTags int      `json:"more_tags,omitempty"` // number of tags that the list omits
 }
 
 // RetentionTags answers GET /api/v1/cluster/retention/tags.
@@ -41,9 +41,9 @@ const MaxListedTags = 1000
 
 // A RetentionForecast counts the good packages that rules delete now and later. It assumes that nobody pins or uses them meanwhile.
 type RetentionForecast struct {
-	Product   string `json:"product,omitempty"` // empty for the whole cluster
-	Packages  int    `json:"packages"`
-	Pinned    int    `json:"pinned"`
+	Product   string `json:"product,omitempty"`    // empty for the whole cluster
+	Packages  int    `json:"packages"`             // number of good packages
+	Pinned    int    `json:"pinned"`               // those that are pinned
 	Delete    int    `json:"delete"`               // in the next round
 	Expire    int    `json:"expire"`               // later, because of their age
 	Displace  int    `json:"displace"`             // later, once newer builds are pushed
@@ -57,9 +57,9 @@ type RetentionForecast struct {
 // RetentionRequest is the body of POST /api/v1/cluster/retention, which replaces the settings that are not
 // nil. It is also the body of POST .../retention/preview, which changes nothing.
 type RetentionRequest struct {
-	Rules   *[]string `json:"rules,omitempty"`
-	PinTags *[]string `json:"pin_tags,omitempty"`
-	Limit   int       `json:"limit,omitempty"` // for preview: number of packages to list, at most MaxRetentionPreview; 0 means 1000
+	Rules   *[]string `json:"rules,omitempty"`    // replaces all rules, each written as "version=*nightly* last=10 days=30"
+	PinTags *[]string `json:"pin_tags,omitempty"` // replaces the patterns of the Git tags that pin a release
+	Limit   int       `json:"limit,omitempty"`    // for preview: number of packages to list, at most MaxRetentionPreview; 0 means 1000
 
 	// UnpinOtherTags unpins the stored packages whose tags match neither v* nor the patterns. It needs feature level 20.
 	UnpinOtherTags bool `json:"unpin_other_tags,omitempty"`
@@ -71,8 +71,8 @@ const MaxRetentionPreview = 10_000_000
 // A RetentionPreview has the effect that rules would have now.
 type RetentionPreview struct {
 	Retention
-	Packages int                 `json:"packages"` // number of good packages
-	Delete   int                 `json:"delete"`
+	Packages int                 `json:"packages"`     // number of good packages
+	Delete   int                 `json:"delete"`       // those that the next run would delete
 	Freed    int64               `json:"freed_bytes"`  // on the disk of each node with a copy
 	Shared   int64               `json:"shared_bytes"` // that stay, because other packages have the same files
 	ByRule   []RetentionCount    `json:"by_rule"`
@@ -81,9 +81,9 @@ type RetentionPreview struct {
 
 // A RetentionCount has the number of packages to which one rule applies.
 type RetentionCount struct {
-	Rule   string `json:"rule"` // empty for pinned packages, and for packages to which no rule applies
-	Keep   int    `json:"keep"`
-	Delete int    `json:"delete"`
+	Rule   string `json:"rule"`   // empty for pinned packages, and for packages to which no rule applies
+	Keep   int    `json:"keep"`   // number of packages that stay
+	Delete int    `json:"delete"` // number of packages that the next run deletes
 }
 
 // A RetentionDecision is the decision about one package.
@@ -92,9 +92,9 @@ type RetentionDecision struct {
 	Product string            `json:"product"`
 	Version string            `json:"version"`
 	Branch  string            `json:"branch,omitempty"`
-	Delete  bool              `json:"delete"`
-	Rule    string            `json:"rule,omitempty"`
-	Why     string            `json:"why"`
+	Delete  bool              `json:"delete"`         // the next run deletes the package
+	Rule    string            `json:"rule,omitempty"` // the rule that decides, if any
+	Why     string            `json:"why"`            // the reason for the decision
 
 	ExpiresDays int  `json:"expires_days,omitempty"` // the package is kept for this many more days
 	Displace    bool `json:"displace,omitempty"`     // the package is kept until newer builds are pushed

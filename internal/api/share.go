@@ -9,7 +9,7 @@ import (
 
 // A ShareStatus says whether one file share of a node is up to date.
 type ShareStatus struct {
-	Dir       string `json:"dir"`
+	Dir       string `json:"dir"`                  // the share's directory on the node
 	Unpacked  bool   `json:"unpacked,omitempty"`   // it is the node's --share-unpacked-dir
 	Current   bool   `json:"current"`              // it holds what HTTP serves
 	Backlog   int    `json:"backlog"`              // files and changes that wait

@@ -6,7 +6,7 @@ type Stacks struct {
 	System      SystemInfo      `json:"system_info"`
 	Info        CrashInfo       `json:"crash_info"`
 	Crashing    *CrashingThread `json:"crashing_thread,omitempty"`
-	ThreadCount int             `json:"thread_count"`
+	ThreadCount int             `json:"thread_count"` // number of threads
 	Threads     []Stack         `json:"threads"`
 	Modules     []StackModule   `json:"modules"`
 	Build       CrashedBuild    `json:"build,omitzero"`
@@ -23,15 +23,15 @@ type Stacks struct {
 
 // A CrashingThread repeats the thread that crashed.
 type CrashingThread struct {
-	Index int `json:"threads_index"`
+	Index int `json:"threads_index"` // its position in the list of threads
 	Stack
 }
 
 // A Stack has the frames of a thread, the innermost first.
 type Stack struct {
-	ID         uint64  `json:"thread_id,omitempty"`
-	Name       string  `json:"thread_name,omitempty"`
-	FrameCount int     `json:"frame_count"`
+	ID         uint64  `json:"thread_id,omitempty"`   // the thread ID in the process
+	Name       string  `json:"thread_name,omitempty"` // the thread's name, if it has one
+	FrameCount int     `json:"frame_count"`           // number of frames
 	Frames     []Frame `json:"frames"`
 	Truncated  bool    `json:"truncated,omitempty"`  // frames may be missing
 	Incomplete string  `json:"incomplete,omitempty"` // why, if Truncated is true
@@ -53,17 +53,17 @@ const (
 
 // A Frame is a call that has not returned. Its place is in the outer function; Inlines has the places within inlined calls.
 type Frame struct {
-	Frame          int    `json:"frame"`
+	Frame          int    `json:"frame"` // its number, counted from 0 for the innermost
 	Trust          Trust  `json:"trust"`
 	Offset         Hex    `json:"offset"` // the address in the process
 	Module         string `json:"module,omitempty"`
-	ModuleOffset   *Hex   `json:"module_offset,omitempty"`
-	FunctionOffset *Hex   `json:"function_offset,omitempty"`
-	Token          Hex    `json:"token,omitempty"` // of a method of .NET. FunctionOffset is then an offset in IL code
+	ModuleOffset   *Hex   `json:"module_offset,omitempty"`   // from the base of the module
+	FunctionOffset *Hex   `json:"function_offset,omitempty"` // from the start of the function
+	Token          Hex    `json:"token,omitempty"`           // of a method of .NET. FunctionOffset is then an offset in IL code
 	Place
 	Inlines        []Place  `json:"inlines,omitempty"` // the innermost first
 	Folded         []string `json:"folded,omitempty"`  // other functions with the same code; the frame may be any of them
-	MissingSymbols bool     `json:"missing_symbols"`
+	MissingSymbols bool     `json:"missing_symbols"`   // no symbols were found for the frame
 	// IncompleteSymbols says that StackModule.Why has a problem, so inlined calls may be missing, and the line may belong to one of them.
 	IncompleteSymbols bool `json:"incomplete_symbols,omitempty"`
 	// Foreign says that the module is a part of the system or a runtime.
@@ -92,9 +92,9 @@ func (f *Frame) Certain() bool {
 
 // A Place is a line in a function.
 type Place struct {
-	Function string   `json:"function,omitempty"`
-	File     string   `json:"file,omitempty"`
-	Line     uint32   `json:"line,omitempty"`
+	Function string   `json:"function,omitempty"`   // the function's name
+	File     string   `json:"file,omitempty"`       // path of the source file
+	Line     uint32   `json:"line,omitempty"`       // counted from 1
 	Source   *Excerpt `json:"source,omitempty"`     // if the Crash asks for context, and a package has the file
 	URL      string   `json:"source_url,omitempty"` // of the line in the repository, if the push has recorded one
 	// Excluded says that one of the user's rules matches the call, so it is not application code.
@@ -103,21 +103,21 @@ type Place struct {
 
 // An Excerpt has lines of a source file.
 type Excerpt struct {
-	First uint32   `json:"first_line"`
-	Lines []string `json:"lines"`
+	First uint32   `json:"first_line"` // number of the first line
+	Lines []string `json:"lines"`      // the text of each line
 }
 
 // A StackModule says whether the stacks use symbols of a module. If no stack reaches it, both flags are false. Both are true for a
 // .NET assembly if some lines are withheld, because the pushed build differs or several builds disagree.
 type StackModule struct {
-	Filename       string `json:"filename"`
-	Base           Hex    `json:"base_addr"`
-	End            Hex    `json:"end_addr"`
-	CodeID         string `json:"code_id,omitempty"`
-	DebugFile      string `json:"debug_file,omitempty"`
-	DebugID        string `json:"debug_id,omitempty"`
-	LoadedSymbols  bool   `json:"loaded_symbols"`
-	MissingSymbols bool   `json:"missing_symbols"`
+	Filename       string `json:"filename"`             // of the executable or library
+	Base           Hex    `json:"base_addr"`            // the address at which it was loaded
+	End            Hex    `json:"end_addr"`             // the address after its last byte
+	CodeID         string `json:"code_id,omitempty"`    // identifies the binary
+	DebugFile      string `json:"debug_file,omitempty"` // name of its debug symbols
+	DebugID        string `json:"debug_id,omitempty"`   // identifies its debug symbols
+	LoadedSymbols  bool   `json:"loaded_symbols"`       // its symbols were used
+	MissingSymbols bool   `json:"missing_symbols"`      // its symbols were needed, but not found
 	// Pushed says that a package of a product has the module. It is unknown for libraries of the system that no stack reaches.
 	Pushed bool `json:"pushed,omitempty"`
 	// Pending says that the node still downloads or indexes a file of the module, so its symbols are only missing in this answer.

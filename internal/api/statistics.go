@@ -19,10 +19,10 @@ type Statistics struct {
 
 // DayVerdicts has the number of packages that got their verdict or became stuck on one day.
 type DayVerdicts struct {
-	Day    string `json:"day"` // such as 2026-05-17
-	Good   int    `json:"good"`
-	Failed int    `json:"failed"`
-	Stuck  int    `json:"stuck"`
+	Day    string `json:"day"`    // such as 2026-05-17
+	Good   int    `json:"good"`   // number of good packages
+	Failed int    `json:"failed"` // number of failed packages
+	Stuck  int    `json:"stuck"`  // number of packages that could not be validated
 }
 
 // A ProductUse has the storage of the packages of one product.

@@ -12,13 +12,13 @@ import (
 // A JobRule allows CI jobs to log in if their OIDC token has this issuer, this audience and all claims. It is
 // also the body of POST /api/v1/cluster/trust, which ignores ID, Creator, Created and Warning.
 type JobRule struct {
-	ID       string            `json:"id,omitempty"`
-	Issuer   string            `json:"issuer"`
-	Audience string            `json:"audience"`
-	Claims   map[string]string `json:"claims"`
+	ID       string            `json:"id,omitempty"` // derived from the conditions and permissions
+	Issuer   string            `json:"issuer"`       // URL of the OpenID Connect provider
+	Audience string            `json:"audience"`     // that ID tokens must have
+	Claims   map[string]string `json:"claims"`       // required values by claim name, with * as a wildcard
 	Role     catalog.Role      `json:"role"`
 	Products []string          `json:"products,omitempty"` // that a pusher may change, or a reader may read; none means all of them
-	Label    string            `json:"label,omitempty"`
+	Label    string            `json:"label,omitempty"`    // an optional name for the rule
 	Creator  string            `json:"creator,omitempty"`
 	Created  time.Time         `json:"created_at,omitzero"`
 	Warning  string            `json:"warning,omitempty"` // reason why the rule does not work yet
@@ -54,7 +54,7 @@ type JobRules struct {
 
 // RemoveJobRuleRequest is the body of POST /api/v1/cluster/trust/remove.
 type RemoveJobRuleRequest struct {
-	ID string `json:"id"`
+	ID string `json:"id"` // ID or label of the rule
 }
 
 const exchangePath = "/api/v1/token/exchange"
@@ -66,7 +66,7 @@ type ExchangeRequest struct {
 
 // ExchangeResponse answers an ExchangeRequest.
 type ExchangeResponse struct {
-	Secret  string    `json:"secret"`
+	Secret  string    `json:"secret"` // a token for the cluster
 	Expires time.Time `json:"expires_at"`
 }
 

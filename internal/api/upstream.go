@@ -29,7 +29,7 @@ type AddUpstreamRequest struct {
 
 // RemoveUpstreamRequest is the body of POST /api/v1/cluster/upstreams/remove.
 type RemoveUpstreamRequest struct {
-	Name string `json:"name"`
+	Name string `json:"name"` // of the upstream
 }
 
 // PublicNamesRequest is the body of POST /api/v1/cluster/upstreams/public. It needs feature level 20.
@@ -53,8 +53,8 @@ type UpstreamTests struct {
 
 // An UpstreamTest has the result of each running node for one upstream.
 type UpstreamTest struct {
-	Name  string          `json:"name"`
-	URL   string          `json:"url"`
+	Name  string          `json:"name"` // of the upstream
+	URL   string          `json:"url"`  // of the upstream
 	Nodes []upstream.Test `json:"nodes"`
 }
 

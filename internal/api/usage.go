@@ -27,7 +27,7 @@ type Usage struct {
 
 // A CatalogUse compares the number of files in the catalog with its limit. Every file of every push counts, even an unchanged one.
 type CatalogUse struct {
-	Files  int64     `json:"files"`
+	Files  int64     `json:"files"`            // number of files in the catalog
 	Limit  int64     `json:"limit"`            // nodes do not enforce it
 	Days   int       `json:"days"`             // number of last days that were measured
 	PerDay int64     `json:"files_per_day"`    // pushed minus removed, without imports; may be negative
@@ -39,9 +39,9 @@ type UsagePart struct {
 	Product  string `json:"product,omitempty"`
 	Branch   string `json:"branch,omitempty"`
 	Month    string `json:"month,omitempty"` // such as 2026-05, in UTC
-	Packages int    `json:"packages"`
-	Pushed   int64  `json:"pushed_bytes"`
-	Stored   int64  `json:"stored_bytes"` // one copy, packed
+	Packages int    `json:"packages"`        // number of packages
+	Pushed   int64  `json:"pushed_bytes"`    // uncompressed size of their files
+	Stored   int64  `json:"stored_bytes"`    // one copy, packed
 }
 
 // A DiskUse describes the disk of one node.

@@ -10,9 +10,9 @@ import (
 type Alarm struct {
 	Node  NodeID    `json:"node"` // the member it is about
 	Code  AlarmCode `json:"code"`
-	Text  string    `json:"text"` // what was found, and what to do
-	Index uint64    `json:"index,omitempty"`
-	At    time.Time `json:"at,omitzero"` // display only
+	Text  string    `json:"text"`            // what was found, and what to do
+	Index uint64    `json:"index,omitempty"` // log index at which it was raised
+	At    time.Time `json:"at,omitzero"`     // display only
 }
 
 // An AlarmCode says what kind of alarm it is. The codes are stable.

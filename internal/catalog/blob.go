@@ -15,8 +15,8 @@ const (
 // generation, whoever packed first.
 type Packed struct {
 	SHA256    Digest    `json:"packed_sha256"`
-	Size      int64     `json:"packed_size"`
-	Container Container `json:"container"`
+	Size      int64     `json:"packed_size"` // compressed size in bytes
+	Container Container `json:"container"`   // the compressed format; empty if there is no blob
 }
 
 // A Blob is the cluster's knowledge of one digest.
@@ -49,7 +49,7 @@ func (b Blob) HasCopy() bool { return len(b.Holders) > 0 || b.InBucket && !b.Ret
 // A Receipt says that members hold verified, durable copies of a blob.
 type Receipt struct {
 	Digest  Digest   `json:"digest"`
-	RawSize int64    `json:"raw_size"`
+	RawSize int64    `json:"raw_size"` // uncompressed size in bytes
 	Packed  Packed   `json:"packed"`
 	Holders []NodeID `json:"holders"`
 }

@@ -23,10 +23,10 @@ type Bucket struct {
 
 	// The log indexes at which an operator asked for these tasks.
 	BackupAsked  uint64 `json:"backup_asked,omitempty"`
-	CompareAsked uint64 `json:"compare_asked,omitempty"`
+	CompareAsked uint64 `json:"compare_asked,omitempty"` // log index at which an operator asked for a comparison
 
 	// Feature level 13:
-	Layout  int         `json:"layout,omitempty"` // ChainLayout
+	Layout  int         `json:"layout,omitempty"` // version of the bucket's layout; see ChainLayout
 	Chain   Chain       `json:"chain,omitzero"`
 	Expires string      `json:"expires,omitempty"` // names a lifecycle rule that will delete objects
 	Missed  uint64      `json:"missed,omitempty"`  // log index at which an object was found to be lost, until a backup has dealt with that
@@ -43,10 +43,10 @@ type BucketProof struct {
 
 // BucketSettings say where the bucket is, and when blobs become cold. They contain no secret.
 type BucketSettings struct {
-	URL              string `json:"url"`                     // of S3 or Azure, or the path of a backup directory; empty if the cluster has no bucket
-	KeepLocalMillis  int64  `json:"keep_local_ms,omitempty"` // a blob becomes cold this long after its last push; 0 means never
-	Versioned        bool   `json:"versioned"`               // the bucket kept deleted objects when it was last tested
-	AllowUnversioned bool   `json:"allow_unversioned,omitempty"`
+	URL              string `json:"url"`                         // of S3 or Azure, or the path of a backup directory; empty if the cluster has no bucket
+	KeepLocalMillis  int64  `json:"keep_local_ms,omitempty"`     // a blob becomes cold this long after its last push; 0 means never
+	Versioned        bool   `json:"versioned"`                   // the bucket kept deleted objects when it was last tested
+	AllowUnversioned bool   `json:"allow_unversioned,omitempty"` // files may become cold although the bucket has no versioning
 
 	SameDisk         bool   `json:"same_disk,omitempty"`         // the backup directory is on the disk of a node's data, so it is no safe backup
 	RemovedDirectory string `json:"removed_directory,omitempty"` // the backup directory that an operator has removed; nodes don't claim it again
@@ -59,10 +59,10 @@ func (s BucketSettings) IsDirectory() bool {
 
 // BucketCounts count the referenced blobs that the bucket has, and their packed bytes.
 type BucketCounts struct {
-	Blobs      int   `json:"blobs"`
-	Bytes      int64 `json:"bytes"`
-	ColdBlobs  int   `json:"cold_blobs"`
-	ColdBytes  int64 `json:"cold_bytes"`
+	Blobs      int   `json:"blobs"`       // number of blobs in the bucket
+	Bytes      int64 `json:"bytes"`       // their compressed size
+	ColdBlobs  int   `json:"cold_blobs"`  // those that the nodes no longer keep
+	ColdBytes  int64 `json:"cold_bytes"`  // compressed size of the cold blobs
 	OnlyCopies int   `json:"only_copies"` // blobs that are cold or have no holder
 }
 
@@ -74,10 +74,10 @@ type BucketRun struct {
 
 	// The uploaded catalog. In a comparison, Key names an unusable object that is not a blob.
 	Key   string `json:"key,omitempty"`
-	Bytes int64  `json:"bytes,omitempty"`
+	Bytes int64  `json:"bytes,omitempty"` // size of the uploaded catalog
 
 	// In objects:
-	Listed   int `json:"listed,omitempty"`
+	Listed   int `json:"listed,omitempty"`   // number of objects that were listed
 	Sampled  int `json:"sampled,omitempty"`  // read and verified
 	Bad      int `json:"bad,omitempty"`      // missing or damaged
 	Archived int `json:"archived,omitempty"` // could not be read because of their storage class

@@ -39,11 +39,11 @@ func (c Chain) Keeps(key string) bool {
 
 // A ChainLink is one entry in the backup history: a backup or a takeover. A takeover refers to the same backup as the previous link.
 type ChainLink struct {
-	Layout   int          `json:"layout"`
-	Number   uint64       `json:"number"` // starts at 1
-	Key      string       `json:"key"`
-	State    Digest       `json:"state"` // the rolling hash of the catalog that was saved, or that took over
-	At       time.Time    `json:"at"`
+	Layout   int          `json:"layout"`              // version of the bucket's layout
+	Number   uint64       `json:"number"`              // starts at 1
+	Key      string       `json:"key"`                 // object key of the backup
+	State    Digest       `json:"state"`               // the rolling hash of the catalog that was saved, or that took over
+	At       time.Time    `json:"at"`                  // when the backup or the takeover was made
 	Previous string       `json:"previous,omitempty"`  // key of the previous backup
 	Lacks    int          `json:"lacks,omitempty"`     // needed blobs that the bucket did not have, so the backup is incomplete
 	TakeOver uint64       `json:"take_over,omitempty"` // Number of the last takeover, which resolves conflicts over earlier links
@@ -62,18 +62,18 @@ func (l ChainLink) Displaces(own ChainLink) bool { return l.Number >= own.Number
 // A KeptBackup is a backup with packages that the cluster did not have when it took over the bucket. The backup and its blobs are
 // protected from deletion.
 type KeptBackup struct {
-	Key      string `json:"key"`
+	Key      string `json:"key"`      // object key of the backup
 	Packages int    `json:"packages"` // 0 if the backup was kept because it could not be read
 }
 
 // A BackupEntry describes one backup in a bucket or a directory.
 type BackupEntry struct {
-	Key          string    `json:"key"`
-	Saved        time.Time `json:"saved"`
+	Key          string    `json:"key"`                     // object key or file name of the backup
+	Saved        time.Time `json:"saved"`                   // when it was saved
 	Bytes        int64     `json:"bytes"`                   // of the compressed catalog
 	MissingBlobs int       `json:"missing_blobs,omitempty"` // known to be missing when it was saved
-	Archived     bool      `json:"archived,omitempty"`
-	Kept         bool      `json:"kept,omitempty"` // see KeptBackup
+	Archived     bool      `json:"archived,omitempty"`      // its storage class does not allow reading it
+	Kept         bool      `json:"kept,omitempty"`          // see KeptBackup
 
 	Feature   int       `json:"feature_level,omitempty"` // missing if the backup cannot be read
 	ClusterID ClusterID `json:"cluster_id,omitempty"`    // only for backups in a directory

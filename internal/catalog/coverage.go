@@ -5,7 +5,7 @@ import "fmt"
 // Coverage says how much of the code of a file has line information. It counts all code, including
 // the libraries that were linked statically. The zero value means that nothing was measured.
 type Coverage struct {
-	Code  uint64 `json:"code_bytes"`
+	Code  uint64 `json:"code_bytes"`       // bytes of code
 	Lines uint64 `json:"bytes_with_lines"` // at most Code
 }
 

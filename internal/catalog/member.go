@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A NodeID is the random UUID kept in a node's data directory, in its 36-character
-// lower-case form. A wiped node is a new node.
+// A NodeID identifies a node. It is the random UUID in its data directory, in
+// lower case. A wiped node is a new node.
 type NodeID string
 
 // A ClusterID is the random UUID of a cluster.

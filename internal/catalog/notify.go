@@ -50,7 +50,7 @@ type NotifyRule struct {
 	Product string    `json:"product,omitempty"` // as in MatchPattern; empty: all
 	Branch  string    `json:"branch,omitempty"`  // of the label branch, likewise
 	On      []Outcome `json:"on"`
-	To      []string  `json:"to"` // targets: people to mail, or one webhook, TargetGitHub or TargetGitLab
+	To      []string  `json:"to"` // email addresses, author and pusher; or only "webhook URL", github or gitlab
 
 	// Domains of mail addresses that TargetAuthor and TargetPusher stand for, as in MatchPattern. Empty: those of the
 	// addresses in the settings. The addresses come from labels of a push.
@@ -64,7 +64,7 @@ type NotifyRule struct {
 
 	// A rule with several patterns has these instead of Product or Branch; since feature level 20.
 	Products []string `json:"products,omitempty"`
-	Branches []string `json:"branches,omitempty"`
+	Branches []string `json:"branches,omitempty"` // patterns of branches, instead of Branch
 }
 
 // Bounds of the rules and patterns in Settings. The settings are a part of every transaction of the catalog.

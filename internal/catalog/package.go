@@ -29,8 +29,8 @@ func Text(err error) string {
 	return strings.Join(slices.Compact(strings.Split(err.Error(), ": ")), ": ")
 }
 
-// A PackageID is 26 characters of Crockford base 32, upper case, that sort by the
-// time they were made.
+// A PackageID identifies a package. It has 26 characters of Crockford base 32 in
+// upper case, and sorts by the time it was made.
 type PackageID string
 
 // PackageIDChars are the digits of Crockford's base 32, by value.
@@ -75,7 +75,7 @@ func (id PackageID) Time() time.Time {
 	return time.UnixMilli(ms)
 }
 
-// ClusterTime counts milliseconds of cluster time, which only Tick commands move.
+// ClusterTime counts milliseconds since the cluster was created, and stands still while there is no leader. It is not a Unix time.
 type ClusterTime int64
 
 // A State is a step in a package's life.
@@ -147,17 +147,17 @@ type Package struct {
 	Comment        string            `json:"comment,omitempty"`
 	State          State             `json:"state"`
 	Previous       State             `json:"previous,omitempty"` // of a trashed package: what undelete restores
-	Files          int               `json:"files"`
-	Bytes          int64             `json:"bytes"` // raw, all files
+	Files          int               `json:"files"`              // number of files
+	Bytes          int64             `json:"bytes"`              // raw, all files
 
 	// Log indexes of the transitions; zero until they happen.
 	OpenedIndex    uint64 `json:"opened_index"`
-	CommittedIndex uint64 `json:"committed_index,omitempty"`
+	CommittedIndex uint64 `json:"committed_index,omitempty"` // log index at which the push finished
 	VerdictIndex   uint64 `json:"verdict_index,omitempty"`
 
 	// Wall-clock stamps of the node that proposed the transition; for display only.
 	OpenedAt    time.Time `json:"opened_at"`
-	CommittedAt time.Time `json:"committed_at,omitzero"`
+	CommittedAt time.Time `json:"committed_at,omitzero"` // when the push finished
 	VerdictAt   time.Time `json:"verdict_at,omitzero"`
 
 	Lease    ClusterTime `json:"lease,omitempty"`    // while open: when it expires
@@ -168,9 +168,9 @@ type Package struct {
 
 	Sources SourceReport `json:"source_report,omitzero"` // since feature level 20
 
-	Errors   int       `json:"errors"` // findings by severity, package-level ones included
-	Warnings int       `json:"warnings"`
-	Infos    int       `json:"infos"`
+	Errors   int       `json:"errors"`             // findings by severity, package-level ones included
+	Warnings int       `json:"warnings"`           // number of warnings
+	Infos    int       `json:"infos"`              // number of informational findings
 	Findings []Finding `json:"findings,omitempty"` // package-level only
 
 	// BuiltAt is the TransactionTime of an imported package. Only answers of the API have it.
@@ -222,8 +222,8 @@ func (p Package) IsBlank() bool {
 // A Claim is one node's right to validate a package until cluster time Deadline.
 type Claim struct {
 	Node     NodeID      `json:"node"`
-	Token    uint64      `json:"token"` // log index of the claim: the fencing token
-	Deadline ClusterTime `json:"deadline"`
+	Token    uint64      `json:"token"`    // log index of the claim: the fencing token
+	Deadline ClusterTime `json:"deadline"` // when the claim ends unless it is renewed
 }
 
 // A File is one member of a package.

@@ -22,8 +22,8 @@ type Acceptance struct {
 	Path string `json:"path,omitempty"`
 
 	By     string    `json:"by,omitempty"`
-	At     time.Time `json:"at,omitzero"`
-	Reason string    `json:"reason,omitempty"`
+	At     time.Time `json:"at,omitzero"`      // when the gap was accepted
+	Reason string    `json:"reason,omitempty"` // why the gap was accepted
 }
 
 // Scoped reports whether a applies only to one file, in one version and its descendants.

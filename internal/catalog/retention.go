@@ -142,7 +142,7 @@ type RetentionRounds struct {
 	Last    time.Time `json:"last_round,omitzero"`    // when it began
 	Deleted int       `json:"last_deleted,omitempty"` // number of packages
 	Stopped string    `json:"last_stopped,omitempty"` // why it ended early
-	Next    time.Time `json:"next_round,omitzero"`
+	Next    time.Time `json:"next_round,omitzero"`    // when the rules are applied next
 }
 
 // never is the time of the next round while retention is paused. Catalogs of every feature level can store it.

@@ -30,7 +30,7 @@ const (
 type Finding struct {
 	Code     string   `json:"code"` // stable check id, such as PDB-TRUNC
 	Severity Severity `json:"severity"`
-	Message  string   `json:"message"`
+	Message  string   `json:"message"`          // the problem as a sentence; its wording may change
 	Policy   Weighed  `json:"policy,omitempty"` // what a Policy did to the severity
 
 	Links FindingLinks `json:"links,omitzero"`
@@ -59,12 +59,12 @@ const (
 // A Check is one row of the contract with those who read findings: what a code
 // means, what it does to a verdict, and what to do about it.
 type Check struct {
-	Code     string   `json:"code"`
-	Severity Severity `json:"severity"` // unless a check says otherwise for a milder or a worse case, or a policy does
-	Format   string   `json:"format"`   // of files it is about, such as "PDB"
-	Summary  string   `json:"summary"`
-	Advice   string   `json:"advice,omitempty"`
-	Fixed    string   `json:"fixed,omitempty"` // why no policy may allow it; empty if one may
+	Code     string   `json:"code"`             // the stable name of the finding, such as PDB-NOLINES
+	Severity Severity `json:"severity"`         // unless a check says otherwise for a milder or a worse case, or a policy does
+	Format   string   `json:"format"`           // of files it is about, such as "PDB"
+	Summary  string   `json:"summary"`          // what the finding means
+	Advice   string   `json:"advice,omitempty"` // how to fix it
+	Fixed    string   `json:"fixed,omitempty"`  // why no policy may allow it; empty if one may
 }
 
 // A RankedKey is a key that validation confirmed for a file, with the richness of
@@ -117,7 +117,7 @@ type Candidate struct {
 	Name         string    `json:"name"`           // base name of the file's path
 	Path         string    `json:"path,omitempty"` // of the file; set only where a debuginfod client asks for it
 	Digest       Digest    `json:"digest"`
-	Rank         int       `json:"rank"`
+	Rank         int       `json:"rank"` // the file with the highest rank is served
 	VerdictIndex uint64    `json:"verdict_index,omitempty"`
 	State        State     `json:"state"` // of its package
 }

@@ -36,7 +36,7 @@ type File struct {
 
 // An Answer says what one upstream has for a key.
 type Answer struct {
-	Upstream string       `json:"upstream"`
+	Upstream string       `json:"upstream"` // its name
 	Outcome  Outcome      `json:"outcome"`
 	Skip     catalog.Skip `json:"skip,omitempty"`   // of Skipped
 	Reason   string       `json:"reason,omitempty"` // of Failed and Down
@@ -104,23 +104,23 @@ const (
 
 // A State describes an upstream as one node or the whole cluster sees it.
 type State struct {
-	Name   string   `json:"name"`
+	Name   string   `json:"name"`             // of the upstream
 	Health Health   `json:"health"`           // in a cluster, the worst of all nodes
 	Reason string   `json:"reason,omitempty"` // of HealthFailing and HealthDown
 	Nodes  []string `json:"nodes,omitempty"`  // names of the nodes on which it is failing or down
 
 	// Requests to the upstream since the start of each node.
 	Hits     int64 `json:"hits"`
-	Misses   int64 `json:"misses"`
-	Failures int64 `json:"failures"`
+	Misses   int64 `json:"misses"`   // requests for files that it doesn't have
+	Failures int64 `json:"failures"` // requests that have failed
 
 	Files int64 `json:"files"` // in the cache
-	Bytes int64 `json:"bytes"` // packed
+	Bytes int64 `json:"bytes"` // compressed size of the cached files
 }
 
 // A Test is the result of one probe from one node.
 type Test struct {
-	Node   string `json:"node"` // name
-	TookMS int64  `json:"took_ms"`
+	Node   string `json:"node"`            // name of the node that ran the test
+	TookMS int64  `json:"took_ms"`         // duration of the test in milliseconds
 	Error  string `json:"error,omitempty"` // empty if the upstream works
 }

@@ -138,7 +138,11 @@ type apiMedia struct {
 
 // Describe returns the document for routes of /api/v1.
 func Describe(version string, routes []Route) (json.RawMessage, error) {
-	s := newSchemas()
+	d, err := loadDescriptions()
+	if err != nil {
+		return nil, err
+	}
+	s := newSchemas(d)
 	refused, err := s.body(reflect.TypeFor[api.ErrorBody]())
 	if err != nil {
 		return nil, err
@@ -157,7 +161,7 @@ func Describe(version string, routes []Route) (json.RawMessage, error) {
 	}
 	return json.Marshal(apiDocument{
 		OpenAPI: "3.1.1",
-		Info:    apiInfo{"symkeep", version, "Later versions may add fields, so ignore any that you do not recognize. Requests require a token unless authentication is turned off."},
+		Info:    apiInfo{"symkeep", version, "Later versions may add fields and values, so accept any that you do not recognize. Requests require a token unless authentication is turned off."},
 		Servers: []apiServer{{"/"}}, // the node that sends the document
 		Paths:   paths,
 		Components: apiComponents{
@@ -196,6 +200,7 @@ func (s *schemas) operation(r Route) (path string, op *operation, err error) {
 		if err != nil {
 			return "", nil, err
 		}
+		s.describeParam(p.Of, schema)
 		op.Parameters = append(op.Parameters, apiParam{p.Name, p.In, p.About, p.Needed, schema})
 	}
 	if r.Request != nil {

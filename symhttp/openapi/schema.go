@@ -20,9 +20,11 @@ import (
 type schemas struct {
 	named map[string]*jsonschema.Schema
 	known map[reflect.Type]*jsonschema.Schema // references to schemas in named, and schemas of types with their own JSON form
+
+	descriptions
 }
 
-func newSchemas() *schemas {
+func newSchemas(d descriptions) *schemas {
 	text, number := &jsonschema.Schema{Type: "string"}, &jsonschema.Schema{Type: "integer"}
 	return &schemas{map[string]*jsonschema.Schema{}, map[reflect.Type]*jsonschema.Schema{
 		reflect.TypeFor[catalog.TextList](): {Type: "array", Items: text},
@@ -37,7 +39,7 @@ func newSchemas() *schemas {
 			PropertyOrder: []string{"kind", "id", "artifact", "name"},
 			Required:      []string{"kind", "id", "artifact"},
 		},
-	}}
+	}, d}
 }
 
 // of returns the schema of a type.
@@ -92,6 +94,7 @@ func (s *schemas) addStruct(t reflect.Type) error {
 	if err != nil {
 		return fmt.Errorf("schema of %s: %w", t, err)
 	}
+	s.describeStruct(t, schema)
 	*s.named[name] = *schema
 	return nil
 }

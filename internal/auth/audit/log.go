@@ -33,7 +33,7 @@ const ActionDownload = "download symbols"
 
 // An Entry is one line of the log.
 type Entry struct {
-	Time    time.Time       `json:"time"`
+	Time    time.Time       `json:"time"`              // when the request arrived
 	Node    string          `json:"node"`              // set by the Log
 	Action  string          `json:"action,omitempty"`  // method and route, such as "POST /api/v1/packages/*/delete"
 	Object  string          `json:"object,omitempty"`  // id of a package, or other parts of the path
@@ -41,10 +41,10 @@ type Entry struct {
 	Change  string          `json:"change,omitempty"`  // what the request changed, if it does not show this itself: see Describe
 	Login   *Login          `json:"login,omitempty"`   // only for a login with OpenID Connect
 	Outcome Outcome         `json:"outcome"`
-	Status  int             `json:"status,omitempty"` // of HTTP
-	Error   string          `json:"error,omitempty"`
+	Status  int             `json:"status,omitempty"`     // the HTTP status
+	Error   string          `json:"error,omitempty"`      // why it was refused or has failed
 	Request string          `json:"request_id,omitempty"` // X-Request-Id, if the client or a proxy sent one
-	Missing int             `json:"missing,omitempty"`
+	Missing int             `json:"missing,omitempty"`    // number of entries that were dropped here
 
 	Revocations
 	catalog.Origin

@@ -11,10 +11,10 @@ const maxLoginText = 200
 
 // A Login describes the person or CI job that presented an OpenID Connect token.
 type Login struct {
-	Name     string `json:"name,omitempty"`
-	Subject  string `json:"subject,omitempty"`
-	Issuer   string `json:"issuer"`
-	Verified bool   `json:"verified"` // false if the token could not be verified, so the fields above are only claims
+	Name     string `json:"name,omitempty"`    // of the person or the CI job
+	Subject  string `json:"subject,omitempty"` // the claim sub of the ID token
+	Issuer   string `json:"issuer"`            // URL of the OpenID Connect provider
+	Verified bool   `json:"verified"`          // false if the token could not be verified, so the fields above are only claims
 
 	Rules []string `json:"rules,omitempty"` // IDs of the trust rules that accepted the login
 	Token string   `json:"token,omitempty"` // ID of the token that was issued

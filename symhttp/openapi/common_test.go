@@ -1,0 +1,32 @@
+package openapi
+
+// commonFields describes the JSON names that mean the same wherever their Go field has no comment.
+var commonFields = map[string]string{
+	"applied_index":   "The index of the last Raft log entry that the node has applied.",
+	"arch":            "The CPU architecture.",
+	"branch":          "The Git branch that was built.",
+	"by":              "Who makes or made the change.",
+	"comment":         "A free-form note from the push.",
+	"commit":          "The Git commit that was built.",
+	"created_at":      "When it was created.",
+	"creator":         "Who created it.",
+	"expires_at":      "When the token expires.",
+	"idempotency_key": "A text that the client chooses, so that a repeated request finds the same package.",
+	"labels":          "The labels of the package, such as branch, commit and tag.",
+	"module":          "The file name of the executable or library.",
+	"node":            "The name or ID of the node.",
+	"package":         "The ID of the package.",
+	"path":            "The path of the file in its package.",
+	"product":         "The name of the product.",
+	"repair_delay_ms": "How long a node can be down before its replicas are rebuilt elsewhere, in milliseconds.",
+	"repair_rate":     "The bytes per second that repair may copy to each node; 0 means no limit.",
+	"replicas":        "How many nodes store each blob.",
+	"scrub_rate":      "The bytes per second that each node verifies; 0 lets the node choose.",
+	"sha256":          "The SHA-256 of the content, in hexadecimal.",
+	"size":            "The size in bytes.",
+	"used_bytes":      "The used space of the file system, in bytes.",
+	"verdict_at":      "When the package got its verdict.",
+	"verdict_index":   "The Raft log index of the package's verdict.",
+	"version":         "The version of the product.",
+	"zone":            "The node's zone, such as a rack.",
+}

@@ -64,7 +64,7 @@ test: build ## run the quick tests, which do not need root; RACE=1 adds the race
 	@RACE=$(RACE) SYMKEEP_BIN=$(CURDIR)/$(BIN) scripts/test.sh quick
 
 needs-full: needs
-	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu firmware samply perf stacktexts causes buckets kubernetes
+	@scripts/need.sh dovecot openid wine kits runtimes uploaders symupload compilers profiler m32 qemu firmware samply perf stacktexts causes buckets images kubernetes
 
 test-full: ## run or resume all tests, as root on an idle machine; STEP=packages, e2e, kubernetes, timed or torture runs one step
 	@scripts/test.sh check full $(STEP)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 
+	"sync/atomic"
+
 	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
@@ -27,7 +29,9 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	if f.singleFile {
 		expand = s.dir.ExpandBundle
 	}
-	found, err := expand(ctx, r, f.Size, f.Path, func(path string) bool {
+	progress := &scanReader{r: r, s: s, f: f}
+	defer progress.undo()
+	found, err := expand(ctx, progress, f.Size, f.Path, func(path string) bool {
 		return s.exclude.HasMember(s.found[no], path)
 	})
 	switch {
@@ -63,9 +67,30 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	}
 	if f.Archive == nil {
 		s.report.Report(e)
+		reportImages(found, s.report)
 	}
 	return files, nil
 }
+
+// A scanReader reports the reads of an archive as the progress of the scan.
+type scanReader struct {
+	r    io.ReaderAt
+	s    *scanner
+	f    *File
+	read atomic.Int64 // at most the size of the file
+}
+
+// ReadAt implements io.ReaderAt.
+func (p *scanReader) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := p.r.ReadAt(b, offset)
+	if added := min(int64(n), p.f.Size-p.read.Load()); added > 0 {
+		p.s.reportRead(p.f, p.read.Add(added), added)
+	}
+	return n, err
+}
+
+// undo takes the progress back, because the scan counts the whole file next.
+func (p *scanReader) undo() { p.s.done.Add(-p.read.Load()) }
 
 // replaceArchives puts the members of archives in their place, and nothing in that of
 // skipped files. An archive of which nothing came stays, before its ignored members.

@@ -49,6 +49,7 @@ const (
 	EventLeftOut     EventKind = "left-out"     // Path is not pushed, Message says why; see Config.LeaveOut
 	EventScanning    EventKind = "scanning"     // progress: FileDone of FileSize, Done of Total
 	EventUnpacked    EventKind = "unpacked"     // the archive Path holds Files to push, Ignored ones, Bytes
+	EventImage       EventKind = "image"        // the container image Path has Files system files; Message describes them
 	EventScanned     EventKind = "scanned"      // Files to push, Ignored and Excluded ones, Bytes
 	EventUnmatched   EventKind = "unmatched"    // no file or folder is excluded by the pattern Path
 	EventPaired      EventKind = "paired"       // Path and Other belong together

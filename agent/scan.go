@@ -125,6 +125,7 @@ func Scan(ctx context.Context, cfg Config, dir *extract.Dir, report Reporter) ([
 	if err != nil {
 		return nil, err
 	}
+	dir.ReadRPMDatabases()
 	all := given(cfg.Files)
 	if len(cfg.Files) == 0 {
 		skipped := func(path, why string) { report.Report(Event{Event: EventSkipped, Path: path, Message: why}) }
@@ -326,7 +327,7 @@ func (s *scanner) hash(ctx context.Context, r io.Reader, f *File) error {
 		h.Write(buf[:n])
 		size += int64(n)
 		if n > 0 {
-			s.report.Report(Event{Event: EventScanning, Path: f.Path, FileDone: size, FileSize: f.Size, Done: min(s.done.Add(int64(n)), s.total), Total: s.total})
+			s.reportRead(f, size, int64(n))
 		}
 		if errors.Is(err, io.EOF) {
 			break
@@ -337,6 +338,11 @@ func (s *scanner) hash(ctx context.Context, r io.Reader, f *File) error {
 	}
 	f.SHA256 = catalog.Digest(h.Sum(nil))
 	return nil
+}
+
+// reportRead reports that the scan has read some more bytes of a file, and so many in all.
+func (s *scanner) reportRead(f *File, inAll, more int64) {
+	s.report.Report(Event{Event: EventScanning, Path: f.Path, FileDone: inAll, FileSize: f.Size, Done: min(s.done.Add(more), s.total), Total: s.total})
 }
 
 // summary tells what was found and refuses a scan without a symbol.

@@ -89,6 +89,8 @@ func (n *narrator) text(e Event) string {
 		return fmt.Sprintf("left out %s: %s", e.Path, e.Message)
 	case EventUnpacked:
 		return fmt.Sprintf("extracted %s: %s, %s; %d ignored", e.Path, render.Count(e.Files, "file"), Size(e.Bytes), e.Ignored)
+	case EventImage:
+		return fmt.Sprintf("%s contains %s", e.Path, e.Message)
 	case EventScanned:
 		line := fmt.Sprintf("scanned %s, %s; %s ignored", render.Count(e.Files, "file"), Size(e.Bytes), render.Number(e.Ignored))
 		if e.Excluded > 0 {

@@ -78,16 +78,21 @@ func (s *state) markPrivate(f *schema.FileRow) {
 	if s.legacy.lacksPrivateNames {
 		return
 	}
-	for _, name := range schema.PrivateNames(s.tx, f) {
+	for _, name := range schema.PrivateNames(s.tx, f, s.isSystemFile) {
 		if key := schema.PrivateKey(name); s.get(schema.BucketPrivate, key) == nil {
 			s.put(schema.BucketPrivate, key, []byte{1})
 		}
 	}
 }
 
+// isSystemFile reports whether a file belongs to the distribution in a container image, and therefore makes no name private.
+func (s *state) isSystemFile(f *schema.FileRow) bool {
+	return s.raised() && catalog.IsKnownSystemFile(f.Path)
+}
+
 // markBinary records the name of a binary, so that it stays private after its package is gone.
 func (s *state) markBinary(r *schema.PackageRow, f *schema.FileRow) {
-	if !s.raised() || r.Product == catalog.SystemProduct {
+	if !s.raised() || r.Product == catalog.SystemProduct || s.isSystemFile(f) {
 		return
 	}
 	for _, stem := range schema.BinaryStems(f) {

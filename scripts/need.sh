@@ -39,6 +39,7 @@
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
 #   kubernetes a static busybox; with micromamba also the control plane, kubectl and etcd in CACHE/kubernetes, and Traefik; wants net and curl
 #   bench      nginx and rsync, which make bench compares with, and the tools that generate its load
+#   images     Buildah, and as root another release of Debian in CACHE/debian-RELEASE
 #
 # CACHE is the folder that scripts/cachedir.sh prints.
 #
@@ -58,6 +59,7 @@ DART=3.12
 SEAWEEDFS=4.18
 KUBERNETES=1.34
 TRAEFIK=3.7
+IMAGE_RELEASE=trixie # its C library is newer than that of Debian 12
 
 # A command may be written with alternatives: lldb-19|lldb.
 commands() {
@@ -89,6 +91,7 @@ commands() {
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf" ;;
 	truth | sweep | openid | profiler | causes | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
 	toolchains) ;; # see beyond_apt
+	images) echo "buildah debootstrap dpkg-deb" ;;
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	arm64) echo "qemu-system-aarch64 aarch64-linux-gnu-g++ gdb-multiarch cpio mke2fs debugfs" ;;
 	firmware) echo "arm-none-eabi-gcc riscv64-linux-gnu-gcc qemu-system-arm gdb-multiarch" ;;
@@ -127,6 +130,7 @@ packages() {
 		"cargo librust-tokio-dev" ;;
 	sweep) echo "libc6-dbg cupt-dbg" ;;
 	m32) echo "libc6-dev-i386 lib32gcc-12-dev" ;; # gcc-multilib would remove the cross compilers
+	images) echo "buildah debootstrap dpkg" ;;
 	qemu) echo "qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross" ;;
 	arm64) echo "qemu-system-arm g++-aarch64-linux-gnu libc6-dev-arm64-cross gdb-multiarch cpio e2fsprogs" ;;
 	firmware) echo "gcc-arm-none-eabi gcc-riscv64-linux-gnu qemu-system-arm gdb-multiarch" ;;
@@ -157,6 +161,12 @@ missing() { # missing GROUP: the commands that are not there
 	esac
 }
 
+base_system() { # base_system DIR: a minimal Debian
+	[ ! -d "$1" ] && [ "$(id -u)" = 0 ] || return 0
+	rm -rf "$1.new"
+	debootstrap --variant=minbase $IMAGE_RELEASE "$1.new" >&2 && mv "$1.new" "$1"
+}
+
 beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-forge
 	here=$(dirname "$0")
 	case $1 in
@@ -166,6 +176,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	openid) "$here/npmtools.sh" openid >&2 ;;
 	profiler) "$here/npmtools.sh" profiler >&2 && nodejs "$("$here/cachedir.sh")/nodejs" ;;
 	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
+	images) base_system "$("$here/cachedir.sh")/debian-$IMAGE_RELEASE" ;;
 	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
 	stacktexts) conda_program "$("$here/cachedir.sh")/dart" dartaotruntime dart-sdk=$DART ;;
 	symupload) "$here/symupload.sh" >&2 ;;

@@ -29,7 +29,7 @@ var buildSystemPath = lazyre.New(`(?:^|/)(?:` + strings.Join([]string{
 func IsBuildSystemPath(path string) bool { return buildSystemPath().MatchString(path) }
 
 // MarkBuildSystemFiles sets the BuildSystem field of the files of a package. If all symbol files have such paths, it marks none, because
-// they are then what the user meant to push. It also marks the result of BundledDependencies.
+// they are then what the user meant to push. It also marks system files and the result of BundledDependencies.
 func MarkBuildSystemFiles(files []File) {
 	hasProduct := slices.ContainsFunc(files, func(f File) bool { return f.Source == "" && !IsBuildSystemPath(f.Path) })
 	paths := make([]string, len(files))
@@ -38,7 +38,8 @@ func MarkBuildSystemFiles(files []File) {
 	}
 	bundled := BundledDependencies(paths)
 	for i, f := range files {
-		files[i].BuildSystem = hasProduct && f.Source == "" && (IsBuildSystemPath(f.Path) || bundled[f.Path])
+		isIncidental := hasProduct && (IsBuildSystemPath(f.Path) || bundled[f.Path])
+		files[i].BuildSystem = f.Source == "" && (isIncidental || catalog.IsSystemFile(f.Path))
 	}
 }
 
@@ -71,7 +72,10 @@ func (p *pkg) excuseBuildSystemFiles() {
 			continue
 		}
 		reason := catalog.ReasonBuildSystem
-		if s.ignored {
+		switch {
+		case catalog.IsSystemFile(s.Path):
+			reason = catalog.ReasonSystem
+		case s.ignored:
 			reason = catalog.ReasonScratchFile
 		}
 		for i := range s.found {

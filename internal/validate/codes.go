@@ -122,7 +122,7 @@ var Codes = []Code{
 	{"ELF-PAIR", catalog.Error, ExplainsNoLines | OwnDebugInfoMissing | Mismatched, "a binary and its debug file do not match", "Push the binary and the debug file from the same build"},
 	{"ELF-LTO", catalog.Warning, 0, "the binary contains LTO intermediate code", "Strip it (objcopy -R '.gnu.lto_*') or link without -ffat-lto-objects"},
 	{"ELF-NOLINES", catalog.Warning, MissingLines | OwnDebugInfoMissing | NoLines, "the binary contains function names, but no line information", "Compile with -g (Cargo: debug = \"line-tables-only\"), and push the unstripped binary or include its debug file"},
-	{"ELF-GO", catalog.Warning, MissingLines | OwnDebugInfoMissing | NoLines, "the Go binary contains no line information", "Remove -s and -w from -ldflags"},
+	{"ELF-GO", catalog.Warning, MissingLines | OwnDebugInfoMissing | NoLines, "the Go binary has no DWARF debug info, which debuggers need", "Remove -s and -w from -ldflags"},
 	{"ELF-LAYOUT", catalog.Warning, 0, "a binary and its debug file have different section addresses", "Push the binary and the debug file from the same linker run"},
 
 	{"MO-HDR", catalog.Error, corrupt | Unchecked | Unreadable, "the Mach-O load commands are corrupt", "Copy the file from the build output again"},

@@ -173,7 +173,7 @@ func (p *pkg) warnOfLines(s *subject, without []program, x *lineIndex) {
 	named := slices.ContainsFunc(without, func(g program) bool { return g.Named || s.Kind == catalog.KindELF && x.named[g.Debug] })
 	switch {
 	case without[0].Go && s.Kind == catalog.KindELF:
-		code, text, named = "ELF-GO", "a Go binary without line information", true
+		code, text, named = "ELF-GO", "a Go binary without DWARF, so debuggers show no lines or variables, although stack traces get lines from Go's own table", true
 	case without[0].Runtime:
 		text = "has line information only for the toolchain's own libraries"
 	}

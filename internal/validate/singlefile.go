@@ -46,7 +46,9 @@ func outermostFile(file string, isFile map[string]bool) string {
 	return ""
 }
 
-func (s *subject) isBundledDependency() bool { return s.BuildSystem && !IsBuildSystemPath(s.Path) }
+func (s *subject) isBundledDependency() bool {
+	return s.BuildSystem && !IsBuildSystemPath(s.Path) && !catalog.IsSystemFile(s.Path)
+}
 
 // excuseBundledDependency lowers the severity of all findings about s, whatever the policy says.
 func (s *subject) excuseBundledDependency() {

@@ -29,9 +29,9 @@ func Command(env ops.Env) *cobra.Command {
 		Long: "Download the symbols needed for a crash dump, profile or binary into a directory, so that you can\n" +
 			"debug offline. Files from upstream servers are included. The command then prints the settings and\n" +
 			"command lines for the relevant debuggers and profilers.\n\n" +
-			"You can pass crash dumps, crash reports, logs, keys, IDs, perf.data files, pprof profiles and\n" +
-			"lists of build IDs. Inputs can be compressed, inside archives, or read from standard input (-).\n" +
-			"Quoted patterns such as 'bin/**/*.dll' also work.\n\n" +
+			"You can pass crash dumps, crash reports, logs, keys, IDs, lists of build IDs, and profiles from\n" +
+			"perf, pprof, gperftools and jemalloc. Inputs can be compressed, inside archives, or read from\n" +
+			"standard input (-). Quoted patterns such as 'bin/**/*.dll' also work.\n\n" +
 			"For each module, the command downloads the binary and its debug info, including dwz and .dwp\n" +
 			"files. If you pass an executable or library, it downloads only that file's debug info. A debugger\n" +
 			"token is sufficient.\n\n" +
@@ -56,8 +56,9 @@ func Command(env ops.Env) *cobra.Command {
 	c.Flags().StringVarP(&o.dir, "output", "o", "", "save the files in `DIR`, creating it if necessary (required)")
 	c.Flags().DurationVar(&o.timeout, "timeout", 30*time.Minute, "how long to wait while the server downloads a file from an upstream; 0 for no limit")
 	c.Flags().BoolVar(&o.sources, "sources", false, "also download the source files referenced by the debug info")
-	c.Flags().StringVar(&o.product, "product", "", "export this `PRODUCT`, or use it to resolve a stack trace without build IDs")
+	c.Flags().StringVar(&o.product, "product", "", "export this `PRODUCT`, or use it to resolve a stack trace or profile without build IDs")
 	c.Flags().StringVar(&o.version, "version", "", "select this `VERSION` of the product; * is a wildcard")
+	c.Flags().StringVar(&o.sysroot, "sysroot", "", "copy the binaries that a dump needs from `PATH`, a directory or container image, if it has them (default: this machine's files)")
 	c.Flags().BoolVar(&o.noDependencies, "no-dependencies", false, "in an export, only name the needed packages from other builds instead of downloading them")
 	for _, name := range []string{"sources", "product", "version"} { // the environment has them for pushes
 		c.Flags().SetAnnotation(name, ops.OnlyTyped, []string{"true"})
@@ -73,6 +74,7 @@ type options struct {
 	timeout time.Duration
 	json    bool
 	sources bool
+	sysroot string
 
 	product, version string
 	noDependencies   bool
@@ -84,6 +86,10 @@ func (o *options) run(ctx context.Context, args []string) error {
 		return ops.Usage("--product and --version must be used together: pass --version '*' to select all versions")
 	case len(args) == 0 && o.product == "":
 		return ops.Usage("nothing to fetch: pass crash dumps, profiles, binaries, directories or IDs, or use --product and --version")
+	case len(args) == 0 && o.sysroot != "":
+		return ops.Usage("--sysroot does not apply to an export: pass a crash dump or profile, or remove the flag")
+	case len(args) > 0 && o.noDependencies:
+		return ops.Usage("--no-dependencies applies only to an export: remove the flag, or the inputs")
 	case o.dir == "":
 		return ops.Usage("no output directory given: pass -o DIR")
 	case o.timeout < 0:
@@ -110,12 +116,20 @@ func (o *options) run(ctx context.Context, args []string) error {
 }
 
 func (o *options) fetch(ctx context.Context, in *input, clients []*api.Client) error {
+	sysroot, err := ops.OpenSysroot(ctx, o.sysroot)
+	if err != nil {
+		return err
+	}
+	defer sysroot.Close()
 	dir, err := openFolder(o.dir)
 	if err != nil {
 		return err
 	}
 	p := &progress{total: len(in.modules), unit: "module"}
 	f := newFetcher(dir, newSource(clients, o.timeout, p), p)
+	if o.sysroot != "" {
+		f.sysroot = sysroot
+	}
 	stop := render.ShowProgress(o.env.Stderr, p.text)
 	err = f.fetchAll(ctx, in)
 	if err == nil && o.sources {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/symid"
 )
 
@@ -16,6 +17,7 @@ type fetcher struct {
 	folder   *folder
 	source   *source
 	progress *progress
+	sysroot  *dumps.Sysroot // nil without --sysroot
 
 	mu        sync.Mutex
 	downloads map[symid.Key]func() error // each runs once, because modules share files

@@ -34,6 +34,8 @@ type input struct {
 	unread    []error            // of files that should have modules
 	skipped   []string           // logs and debug files in folders that also have dumps or programs
 	conflicts []string           // see linkSources
+
+	mayLackIDs bool // it has a text or a profile, to which --product can apply
 }
 
 // A subject is a dump, crash report or profile. The programs and keys of one argument are a subject too.
@@ -46,6 +48,8 @@ type subject struct {
 	path string      // that tools open; empty for ids, and past maxCommands
 	dir  string      // see byName
 	arch string      // of a core dump or program
+
+	layout coreLayout
 }
 
 // maxCommands bounds the files that get commands, because a packed dump needs an unpacked copy for them.
@@ -166,7 +170,16 @@ func (r *reader) read(from inputs.File, name string) error {
 	}
 	s := &subject{name: from.Name, process: true, kind: kindOf(f.Format, keys.Profile), arch: f.Arch}
 	for _, m := range keys.Modules {
-		s.modules = append(s.modules, dumpModule(m, f.Format))
+		module := dumpModule(m, f.Format)
+		if keys.Profile != 0 && len(m.Keys) == 0 {
+			module.lacksID = true
+			module.problem += "; " + selectBuild
+		}
+		s.modules = append(s.modules, module)
+	}
+	r.mayLackIDs = r.mayLackIDs || keys.Profile != 0
+	if s.kind == tools.Core && r.opened < maxCommands {
+		s.layout = readCoreLayout(from.Content, from.Size)
 	}
 	r.addSubject(s)
 	return r.locate(s, from)
@@ -203,6 +216,7 @@ func (r *reader) addProgram(from inputs.File, f *file) (err error) {
 func (r *reader) readText(from inputs.File, queries []api.FindQuery) error {
 	crash, _ := dumps.ReadCrash(from.Content, from.Size, from.Name, texts.ExactOffsets) // most texts have no frames
 	s := &subject{name: from.Name, modules: textModules(crash, queries)}
+	r.mayLackIDs = r.mayLackIDs || len(s.modules) > 0
 	hasIDs := slices.ContainsFunc(crash.Modules, func(m api.CrashModule) bool { return len(m.Keys) > 0 })
 	switch {
 	case len(s.modules) == 0 && from.Named:

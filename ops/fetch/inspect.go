@@ -28,6 +28,7 @@ type file struct {
 	size int64
 
 	image    bool   // it is a program or library
+	fixed    bool   // ELF: it is not position-independent
 	main     bool   // ELF: it is a program, and no library
 	dwarf    bool   // it has DWARF
 	split    bool   // a part of its DWARF is in a .dwp file
@@ -61,7 +62,8 @@ func inspectContent(r io.ReaderAt, size int64, path string) (_ *file, err error)
 	case symfile.ELF:
 		if e, err := elf.Parse(r, f.size); err == nil {
 			f.image, f.dwarf, f.soname = e.Executable(), e.DebugInfo() != nil, e.Soname()
-			f.main = e.Type == elf.TypeExec || f.soname == "" && e.Section(".interp") != nil // libc has both
+			f.fixed = e.Type == elf.TypeExec
+			f.main = f.fixed || f.soname == "" && e.Section(".interp") != nil // libc has both
 			f.split = f.ref(validate.RefDWO) != nil || namesDWO(e)
 		}
 	case symfile.PE:

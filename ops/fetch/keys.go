@@ -61,7 +61,7 @@ func programModules(f *file) (modules []*module) {
 }
 
 // textModules returns the modules referenced by a text, either in its stack frames or by the keys in queries. Modules without an ID
-// are included with the problem noID.
+// are included too.
 func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	ids, stems := map[string]bool{}, map[string]bool{}
 	for _, from := range crash.Modules {
@@ -87,13 +87,13 @@ func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	}
 	for _, from := range crash.Modules {
 		if len(from.Keys) == 0 && !stems[moduleStem(from.Name)] {
-			modules = append(modules, &module{Name: from.Name, System: from.System, problem: noID})
+			modules = append(modules, &module{Name: from.Name, System: from.System, problem: "the input contains no ID for it: " + selectBuild, lacksID: true})
 		}
 	}
 	return modules
 }
 
-const noID = "the input contains no ID for it: select the build with --product and --version"
+const selectBuild = "select the build with --product and --version"
 
 // moduleStem lowercases a file name and removes its extension or library version, so that a binary, its debug file and its name in a
 // stack trace compare equal.

@@ -33,10 +33,12 @@ type module struct {
 	program *file  // the image, if an argument names it; nil for a module of a dump
 	origin  string // path of the image according to a dump
 	problem string // why debug is empty, if it is
+	lacksID bool   // a text or a profile has only its name
 	bare    string // the id, if the input has no whole key
 
 	soname    string
 	isProgram bool     // an ELF image that is no library
+	isFixed   bool     // an ELF image that is not position-independent
 	debugFile *file    // nil if it is missing
 	sources   []string // paths inside the folder
 	units     []string // the same for its compiled source files, even if they are missing
@@ -127,7 +129,7 @@ func (f *fetcher) fetchModule(ctx context.Context, m *module) (err error) {
 		}
 	}
 	if image != nil {
-		m.soname, m.isProgram = image.soname, image.main
+		m.soname, m.isProgram, m.isFixed = image.soname, image.main, image.fixed
 	}
 	debug, err := f.fetchDebug(ctx, m, image)
 	if err != nil {
@@ -167,17 +169,26 @@ func (m *module) mayRetry() bool {
 	return slices.ContainsFunc(m.Missing, func(l lack) bool { return l.Retry })
 }
 
-// copyOrigin copies an ELF image from this machine, if it is still at the path that the dump names. The servers of most
-// distributions have no images, and with the settings for the folder, gdb searches nowhere else.
+// copyOrigin copies an image from the sysroot, or an ELF image from this machine if it is still at the path that the dump names. The
+// servers of most distributions have no images, and with the settings for the folder, gdb searches nowhere else.
 func (f *fetcher) copyOrigin(m *module) error {
 	k := m.image[0]
 	to, ok := place(k)
-	if !ok || k.Kind != symid.KindBuildID || runtime.GOOS == "windows" || !filepath.IsAbs(m.origin) || f.folder.has(to) {
-		return nil // on Windows, a path from a dump could lead to another machine
+	if !ok || f.folder.has(to) {
+		return nil
 	}
-	if fi, err := os.Stat(m.origin); err == nil && localpath.IsFile(fi) {
-		if local, err := inspect(m.origin); err == nil && local.has(k) {
-			return f.folder.copy(to, m.origin)
+	var paths []string
+	switch {
+	case f.sysroot != nil:
+		paths = f.sysroot.Paths(m.origin, m.image)
+	case k.Kind == symid.KindBuildID && runtime.GOOS != "windows" && filepath.IsAbs(m.origin): // on Windows, it could lead to another machine
+		paths = []string{m.origin}
+	}
+	for _, path := range paths {
+		if fi, err := os.Stat(path); err == nil && localpath.IsFile(fi) {
+			if local, err := inspect(path); err == nil && local.has(k) {
+				return f.folder.copy(to, path)
+			}
 		}
 	}
 	return nil

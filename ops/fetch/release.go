@@ -51,6 +51,9 @@ func fileRoute(id catalog.PackageID, no int) string {
 // resolveModulesByName returns a new input in which each module without an ID is replaced by the files of the same name in the
 // selected release, for all platforms.
 func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, error) {
+	if !in.mayLackIDs {
+		return nil, ops.Usage("--product and --version apply only to stack traces and profiles without build IDs: remove them")
+	}
 	r, err := o.findRelease(ctx)
 	if err != nil {
 		return nil, err
@@ -72,7 +75,7 @@ func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, 
 		var modules []*module
 		for _, m := range s.modules {
 			switch builds := byStem[moduleStem(m.Name)]; {
-			case m.problem != noID:
+			case !m.lacksID:
 				modules = append(modules, m)
 			case builds == nil:
 				modules = append(modules, &module{Name: m.Name, System: m.System, problem: "this version contains no file with that name"})

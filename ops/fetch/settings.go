@@ -72,7 +72,9 @@ func (f *folder) commands(subjects []*subject) (blocks []tools.Block, _ error) {
 			continue
 		}
 		stem := path.Join(scriptDir, path.Base(s.byName()))
-		for _, c := range (tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Program: f.program(s), Arch: s.arch, Stem: f.path(stem)}).Commands(shell) {
+		in := tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Arch: s.arch, Stem: f.path(stem)}
+		in.Program, in.Loaded = f.programs(s)
+		for _, c := range in.Commands(shell) {
 			err := os.MkdirAll(f.path(scriptDir), 0o777)
 			if err == nil && c.Script != "" {
 				err = f.write(stem+"."+c.Tool, c.Script)
@@ -132,13 +134,8 @@ func filesOf(f *file, k symid.Key) tools.Files {
 	return 0
 }
 
-// program returns the path of the program of a core dump, or "". It avoids a name that tools could take for more than text.
-func (f *folder) program(s *subject) string {
-	i := slices.IndexFunc(s.modules, func(m *module) bool { return m.isProgram })
-	if s.kind != tools.Core || i < 0 {
-		return ""
-	}
-	m := s.modules[i]
+// imagePath returns the path of a module's binary. It avoids a name that tools could take for more than text.
+func (f *folder) imagePath(s *subject, m *module) string {
 	if isLinkName(m.Name) && tools.IsPrintable(m.Name) && !s.duplicateNames()[m.Name] {
 		return f.path(path.Join(s.byName(), m.Name))
 	}

@@ -116,6 +116,9 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	if err != nil {
 		return crash, err
 	}
+	if b.returnAddresses && b.alone && f.Unpacked == "" && dumps.StartsLikeDump(f.Content) {
+		return crash, errors.New("--return-addresses applies only to lists of offsets, not to a dump: remove the flag")
+	}
 	if isDump(crash) && crash.Info.Time.IsZero() {
 		crash.Info.FileTime = f.Modified
 	}

@@ -58,12 +58,14 @@ func Command(env ops.Env) *cobra.Command {
 			if _, err := o.servers.Clients(); err != nil { // before the user pastes a text
 				return err
 			}
-			if err := checkSysroot(o.sysroot.Dir); err != nil {
-				return err
-			}
 			if o.context < 0 || o.context > api.MaxContext {
 				return ops.Usage("invalid --context %d: expected 0 to %d lines", o.context, api.MaxContext)
 			}
+			var err error
+			if o.sysroot, err = ops.OpenSysroot(cmd.Context(), o.sysrootPath); err != nil {
+				return err
+			}
+			defer o.sysroot.Close()
 			defer o.disconnect()
 			return o.runArguments(cmd.Context(), args)
 		},
@@ -74,7 +76,7 @@ func Command(env ops.Env) *cobra.Command {
 	f.StringVar(&o.product, "product", "", "look up modules without a build ID in the product called `NAME`")
 	f.StringVar(&o.version, "version", "", "look up modules without a build ID in this `VERSION`")
 	f.StringArrayVar(&o.modules, "module", nil, "map a module without a build ID to a pushed file, as `NAME=FILE`, where FILE is a name or a listed path; may be repeated")
-	f.StringVar(&o.sysroot.Dir, "sysroot", "", "read unwind rules and exported names from libraries under `DIR` if the cluster does not have them; an empty directory disables this (default: this machine's libraries)")
+	f.StringVar(&o.sysrootPath, "sysroot", "", "read unwind rules and exported names from the libraries in `PATH`, a directory or container image, if the cluster does not have them; an empty directory disables this (default: this machine's libraries)")
 	f.BoolVar(&o.returnAddresses, "return-addresses", false, "treat offsets such as app.dll+0x1234 as return addresses, and show the calling line instead of the next one")
 	f.IntVar(&o.context, "context", 0, "show `N` lines of source code around each frame, with a link to the repository")
 	f.BoolVar(&o.group, "group", false, "group crashes even for a single file, such as a log containing many crashes")
@@ -95,7 +97,8 @@ func lacksStack(c api.Crash) bool {
 type options struct {
 	env                   ops.Env
 	servers               ops.Servers
-	sysroot               dumps.Sysroot
+	sysrootPath           string
+	sysroot               *dumps.Sysroot
 	product, version      string
 	modules               []string
 	json, returnAddresses bool

@@ -15,18 +15,19 @@ import (
 func writeGroups(w io.Writer, all api.CrashGroups, everyFile bool, l layout) (err error) {
 	rows := [][]string{{"GROUP", "CRASHES", "SIGNATURE", "VERSIONS"}}
 	for i, g := range render.NewCrashGroups(all.Groups) {
-		if g.SeveralBugs != "" && render.Columns(w) > 0 { // scripts read the title in a pipe
-			g.Title += " [may be several bugs]"
-		}
 		if g.Doubt != "" {
 			g.Title += " [guess]"
+		}
+		inTable := g.Title
+		if g.SeveralBugs != "" { // the details have their own line for that
+			inTable += " [may be several bugs]"
 		}
 		if i > 0 {
 			writeLine(w, "")
 		}
 		writeLine(w, fmt.Sprintf("group %d: %s: %s", i+1, render.Count(g.Count, "crash"), g.Title))
 		err = cmp.Or(err, writeGroup(w, g, everyFile, l))
-		rows = append(rows, []string{strconv.Itoa(i + 1), render.Number(g.Count), g.Title, render.Counts(g.Versions)})
+		rows = append(rows, []string{strconv.Itoa(i + 1), render.Number(g.Count), inTable, render.Counts(g.Versions)})
 	}
 	if len(all.Groups) > 0 {
 		rest := render.NewCrash(api.Stacks{Modules: all.Lacking, Notes: all.Notes})

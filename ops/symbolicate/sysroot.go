@@ -3,25 +3,16 @@ package symbolicate
 import (
 	"cmp"
 	"context"
-	"os"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/cause"
-	"symkeep/ops"
 )
 
 const (
 	maxRuleRounds = 4                // of further requests. Better rules may lead to modules that the guesses had missed
 	ruleTime      = 30 * time.Second // to read the files for one request
 )
-
-func checkSysroot(dir string) error {
-	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
-		return ops.Usage("--sysroot %s: no such directory; expected a directory containing the crashed machine's libraries", dir)
-	}
-	return nil
-}
 
 // stacks returns the stacks of a crash. If the cluster lacks the unwind rules of a module and this machine has its file, stacks
 // repeats the request with those rules. So it sends nothing of other files.

@@ -69,16 +69,21 @@ func BinaryStems(f *FileRow) []string {
 // debugExts mark a file as debug information even if it is so damaged that its report cannot tell.
 var debugExts = []string{".pdb", ".sym", ".debug", ".dbg"}
 
+func isDebugName(file string) bool {
+	return slices.Contains(debugExts, path.Ext(symid.Fold(symid.BaseName(file))))
+}
+
 // PrivateNames returns the names that a file makes private: its own name and the names in its keys, if it has debug
 // information. A debug file such as .build-id/ab/cdef.debug does not have the name of its program, so the name of a program
-// is also private if another file has debug information for its id. The two files may arrive in any order.
-func PrivateNames(tx *bolt.Tx, f *FileRow) []string {
-	if f.Report == nil {
+// is also private if another file has debug information for its id. The two files may arrive in any order. The debug information of
+// files for which isPublic is true does not count.
+func PrivateNames(tx *bolt.Tx, f *FileRow, isPublic func(*FileRow) bool) []string {
+	if f.Report == nil || isPublic(f) && (f.Report.HasDebugInfo() || isDebugName(f.Path)) {
 		return nil
 	}
 	var names []string
 	base, debug := symid.BaseName(f.Path), f.Report.HasDebugInfo()
-	if debug || slices.Contains(debugExts, path.Ext(symid.Fold(base))) {
+	if debug || isDebugName(f.Path) {
 		names = append(names, base)
 	}
 	for _, ranked := range f.Report.Keys {
@@ -94,7 +99,7 @@ func PrivateNames(tx *bolt.Tx, f *FileRow) []string {
 			}
 		case !debug && k.Artifact == symid.Executable:
 			k.Artifact = symid.Debuginfo
-			if other := bestFile(tx, k); other != nil && other.Report != nil && other.Report.HasDebugInfo() {
+			if other := bestFile(tx, k); other != nil && other.Report != nil && other.Report.HasDebugInfo() && !isPublic(other) {
 				names = append(names, base)
 			}
 		}

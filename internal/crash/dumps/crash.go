@@ -55,6 +55,8 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 		err = noCrashError("the file is a binary or symbol file, expected a crash dump or crash report: to upload symbols, use `symkeep push`")
 	case size == 0:
 		err = noCrashError("the file is empty, expected a crash dump or crash report")
+	case isProfile(r, size):
+		err = noCrashError("the file is a profile, not a crash: download its symbols with `symkeep fetch`, and open it in a profiler")
 	case size > texts.MaxSize:
 		err = errors.New("not a crash dump, and larger than the 64 MiB limit for text: pass only the part that contains the crash")
 	default:

@@ -68,7 +68,7 @@ func (s *Sysroot) exportsOf(ctx context.Context, m api.CrashModule) *exportTable
 	key := cacheKey(m)
 	table, ok := s.exports.Get(key)
 	if !ok && ctx.Err() == nil {
-		table = readImage(ctx, s.paths(m.Path), m, readExportTable)
+		table = readImage(ctx, s.Paths(m.Path, imageKeys(m)), m, readExportTable)
 		if table == nil {
 			table = &exportTable{}
 		}

@@ -10,7 +10,12 @@ import (
 	"symkeep/internal/symid"
 )
 
-// profileSubject returns the modules that a perf or pprof profile references. For any other file, the result's Profile field is 0.
+func isProfile(r io.ReaderAt, size int64) bool {
+	format, _, _ := profiles.Read(r, size) // a corrupt profile is no crash either
+	return format != 0
+}
+
+// profileSubject returns the modules that a profile references. For any other file, the result's Profile field is 0.
 func profileSubject(r io.ReaderAt, size int64) (Subject, error) {
 	format, mappings, err := profiles.Read(r, size)
 	if format != 0 && err == nil && len(mappings) == 0 {

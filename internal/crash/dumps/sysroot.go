@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/localpath"
@@ -27,6 +28,10 @@ type Sysroot struct {
 	exports lru.Map[string, *exportTable]
 
 	installed lru.Map[string, bool] // whether a system directory contains the module
+
+	// If the files are from an archive, these replace Dir.
+	extracted *extract.Dir
+	members   map[symid.IndexKey][]extract.File
 }
 
 // cacheKey returns the path and the ids of a module.
@@ -54,7 +59,7 @@ func (s *Sysroot) AddRules(ctx context.Context, c *api.Crash, module int) bool {
 	key := cacheKey(*m)
 	table, ok := s.tables.Get(key)
 	if !ok {
-		table = readImage(ctx, s.paths(m.Path), *m, readRuleTable)
+		table = readImage(ctx, s.Paths(m.Path, imageKeys(*m)), *m, readRuleTable)
 		cost := int64(len(key)) + cmp.Or(table, &ruleTable{}).bytes
 		s.tables.Trim(max(0, maxTableBytes-cost))
 		s.tables.Put(key, table, cost)
@@ -85,8 +90,15 @@ func readImage[T ruleTable | exportTable | bool](ctx context.Context, paths []st
 // or a device of Windows, because opening it would contact a machine that the dump names.
 var localPath = lazyre.New(`^(?:[A-Za-z]:)?(/[^/?].*)$`)
 
-// paths returns the places of a file that a dump names. Distributions have moved /lib to /usr/lib, and Windows ignores case.
-func (s *Sysroot) paths(named string) (all []string) {
+// Paths returns the places on this machine where the image with some keys may be, which a dump names. The caller must check the ID of
+// the file that it finds. Distributions have moved /lib to /usr/lib, and Windows ignores case.
+func (s *Sysroot) Paths(named string, keys []symid.Key) (all []string) {
+	if s.extracted != nil {
+		for _, member := range s.membersWith(keys) {
+			all = append(all, member.Local)
+		}
+		return all
+	}
 	slashed := strings.TrimPrefix(strings.ReplaceAll(named, `\`, "/"), "//?/")
 	places := []string{"/" + path.Base(slashed)}
 	if match := localPath().FindStringSubmatch(slashed); match != nil {
@@ -134,6 +146,16 @@ func readFile[T ruleTable | exportTable | bool](path string, m api.CrashModule, 
 		image.UUID = symid.GUID([]byte(key.ID))
 	}
 	return read(image)
+}
+
+// imageKeys returns the keys of a module's image.
+func imageKeys(m api.CrashModule) (keys []symid.Key) {
+	for _, k := range m.Keys {
+		if q, err := symid.ParseQuery(k.Q); err == nil && k.Role == api.KeyImage {
+			keys = append(keys, q.Keys...)
+		}
+	}
+	return keys
 }
 
 // imageKey returns the key under which a file is the image of m. Different builds for Windows may have the same key, so the file must

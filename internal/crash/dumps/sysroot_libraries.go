@@ -5,8 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 
+	"slices"
+
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/files/extract"
 )
 
 // libraryDirectories lists where Linux distributions and Android install their libraries.
@@ -17,10 +21,15 @@ var libraryDirectories = []string{
 }
 
 // MarkSystemLibraries sets Vendor for each library that the crash names without a directory, if a system directory contains a file
-// with the same name and build ID. Like AddRules, it returns when ctx ends.
+// with the same name and build ID. With a container image, it does so for its system files. Like AddRules, it returns when ctx ends.
 func (s *Sysroot) MarkSystemLibraries(ctx context.Context, c *api.Crash) {
 	const maxCacheBytes = 1 << 20
 	for i, m := range c.Modules {
+		if s.extracted != nil {
+			isSystemFile := func(f extract.File) bool { return catalog.IsSystemFile(f.Path) }
+			c.Modules[i].Vendor = m.Vendor || slices.ContainsFunc(s.membersWith(imageKeys(m)), isSystemFile)
+			continue
+		}
 		paths := s.systemPaths(m.Path)
 		if m.Vendor || len(m.Keys) == 0 || len(paths) == 0 || ctx.Err() != nil {
 			continue

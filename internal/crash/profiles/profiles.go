@@ -1,5 +1,5 @@
-// Package profiles lists the executables and libraries in a perf recording or a pprof profile. It skips the samples, so its memory use
-// does not depend on their number.
+// Package profiles lists the executables and libraries in a profile of perf, pprof, gperftools or jemalloc. It skips the samples, so
+// its memory use does not depend on their number.
 package profiles
 
 import (
@@ -16,8 +16,9 @@ type Format int
 
 // Formats.
 const (
-	Perf Format = iota + 1
-	Pprof
+	Perf  Format = iota + 1
+	Pprof        // and the older formats of gperftools, which pprof reads too
+	Jemalloc
 )
 
 // A Mapping is a file with code that a profiled process had loaded.
@@ -47,6 +48,10 @@ func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
 			err = fmt.Errorf("the perf recording is truncated or corrupt: %v: copy it again after perf has exited", err)
 		}
 		return Perf, found.list, err
+	}
+	if format := legacyFormat(in); format != 0 {
+		err := readLegacy(in, found)
+		return format, found.list, err
 	}
 	err := readPprof(in, found)
 	if err != nil && !errors.Is(err, errTooMany) {

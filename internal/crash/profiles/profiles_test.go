@@ -69,6 +69,9 @@ func FuzzRead(f *testing.F) {
 	for _, file := range samples() {
 		f.Add(file)
 	}
+	for head := range legacyHeads {
+		f.Add(head + legacyMaps)
+	}
 	f.Fuzz(func(t *testing.T, file string) {
 		_, all, _ := read(file)
 		for _, m := range all {
@@ -77,4 +80,27 @@ func FuzzRead(f *testing.F) {
 			}
 		}
 	})
+}
+
+const legacyMaps = `55d1c0000000-55d1c0001000 r--p 00000000 fe:01 131090   /opt/my app
+55d1c0001000-55d1c0002000 r-xp 00001000 fe:01 131090   /opt/my app
+7f0000000000-7f0000001000 r--p 00000000 fe:01 5        /usr/share/locale/data
+7f0000002000-7f0000003000 r-xp 00000000 fe:01 6        /usr/lib/libz.so.1 (deleted)
+7ffc00000000-7ffc00001000 r-xp 00000000 00:00 0        [vdso]
+`
+
+var legacyHeads = map[string]Format{
+	"heap_v2/524288\n  t*: 4: 4194304 [0: 0]\n@ 0x55d1c0001005\n\nMAPPED_LIBRARIES:\n":                                       Jemalloc,
+	"heap profile:  1: 8 [ 1: 8] @ heapprofile\n 1: 8 [ 1: 8] @ 0x55d1c0001005\n\nMAPPED_LIBRARIES:\n":                       Pprof,
+	"\x00\x00\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x00" + strings.Repeat("\x00", 20_000) + "\x01\x00\x00\x00": Pprof,
+}
+
+func TestLegacyProfiles(t *testing.T) {
+	want := []Mapping{{Path: "/opt/my app"}, {Path: "/usr/lib/libz.so.1"}}
+	for head, wantFormat := range legacyHeads {
+		r := strings.NewReader(head + legacyMaps)
+		if format, got, err := Read(r, r.Size()); format != wantFormat || !slices.Equal(got, want) || err != nil {
+			t.Errorf("Read(%.20q) = %v, %v, %v, want %v, %v", head, format, got, err, wantFormat, want)
+		}
+	}
 }

@@ -25,7 +25,7 @@ const (
 func (w *walk) compressed() error {
 	return w.decompress(w.format, w.section(0), func(r *bufio.Reader) error {
 		name := unpackedName(w.name)
-		if isTar(r, name) {
+		if isTar(r, name) && !mayBeImage(r) { // the layers of an image are not read in order, so the caller has to store it first
 			return w.tar(r)
 		}
 		return w.fault("%s: %v", w.name, w.member(name, -1, r))

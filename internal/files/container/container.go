@@ -64,6 +64,9 @@ type Member struct {
 	Link   string
 	Shared bool // hard links to it may follow
 
+	// InImage is the path inside the file system of a container image, with which Path ends. It is empty for other archives.
+	InImage string
+
 	Unpacked bool // the member of an asar has no Reader, because its bytes are in the folder NAME.unpacked
 }
 
@@ -88,7 +91,7 @@ func init() {
 
 // Walk calls visit for every regular file of src, in the order of the archive.
 // Symbolic links, devices and folders are passed over. A compressed tar is one container,
-// and so are the layers of a deb and an rpm; other containers inside are members
+// and so are the layers of a deb, an rpm and a container image; other containers inside are members
 // like any other, for which the caller calls Walk again, during the visit and with
 // the same budget.
 //
@@ -152,6 +155,7 @@ type walk struct {
 	shipped  bool // see WalkShipped
 	visitErr error
 	modified time.Time // of the next member
+	inImage  string    // the same
 
 	openSibling func(name string) (*os.File, error) // as in Source
 }
@@ -170,12 +174,12 @@ func (w *walk) member(name string, size int64, r io.Reader) error {
 		return err
 	}
 	name = memberPath(name)
-	return w.show(Member{Path: name, Size: size, Modified: w.modified, Reader: &content{w: w, r: r, path: name, left: size}, Shared: w.links})
+	return w.show(Member{Path: name, Size: size, Modified: w.modified, Reader: &content{w: w, r: r, path: name, left: size}, Shared: w.links, InImage: w.inImage})
 }
 
 // link visits another name of the member target. The caller has counted it.
 func (w *walk) link(name, target string) error {
-	return w.show(Member{Path: memberPath(name), Link: memberPath(target)})
+	return w.show(Member{Path: memberPath(name), Link: memberPath(target), InImage: w.inImage})
 }
 
 func (w *walk) show(m Member) error {

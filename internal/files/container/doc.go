@@ -1,6 +1,6 @@
 // Package container opens archives and compressed files, member by member, as
 // streams: zip and what is built on it (nupkg, snupkg, vsix, apk), 7z, tar, deb, rpm,
-// cabinets, and gzip, xz, zstd and bzip2 around a tar or a single file. It
+// container images, cabinets, and gzip, xz, zstd and bzip2 around a tar or a single file. It
 // knows no policy: which members are of use is for the caller to say.
 //
 // For the files that a product ships, WalkShipped also opens MSI, squashfs and asar, and names

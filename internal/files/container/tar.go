@@ -18,7 +18,23 @@ func isTar(r *bufio.Reader, name string) bool {
 	return symfile.IsTar(head) && (path.Ext(name) == ".tar" || !symfile.IsText(head))
 }
 
-func (w *walk) tarFile() error { return w.tar(bufio.NewReaderSize(w.section(0), 64<<10)) }
+func (w *walk) tarFile() error {
+	r := bufio.NewReaderSize(w.section(0), 64<<10)
+	if mayBeImage(r) {
+		images, err := w.findImages()
+		if err != nil {
+			return err
+		}
+		if images != nil {
+			return w.images(images)
+		}
+	}
+	return w.tar(r)
+}
+
+func isRegular(h *tar.Header) bool {
+	return (h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse) && !strings.HasSuffix(h.Name, "/")
+}
 
 // tar visits the members of a tar in any of its forms.
 func (w *walk) tar(r io.Reader) error {
@@ -40,7 +56,7 @@ func (w *walk) tar(r io.Reader) error {
 			if err = w.budget.member(); err == nil {
 				err = w.link(h.Name, h.Linkname)
 			}
-		case (h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse) && !strings.HasSuffix(h.Name, "/"):
+		case isRegular(h):
 			w.modified = h.ModTime
 			err = w.member(h.Name, h.Size, t)
 		}

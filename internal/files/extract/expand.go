@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
+	"symkeep/internal/files/distro"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -33,6 +34,9 @@ type File struct {
 	Ignored  bool              // of no use to a debugger
 	Findings []catalog.Finding // of an ignored file: why
 	Archive  error             // of an archive inside: why nothing came of it, as in validate.File
+
+	Image         string // of a useful file in a container image: the start of Path that names the image
+	SystemPackage string // of a known system file: the distribution's package that has it
 
 	skipped bool // and kept only for the hard links that may follow
 }
@@ -56,10 +60,13 @@ func (d *Dir) Expand(ctx context.Context, r io.ReaderAt, size int64, path string
 		e.files = slices.Grow(e.files, max(s.members-len(e.files), 0)) // append would copy a long list many times
 		return nil
 	}
-	e.root = path
+	e.root, e.images = path, map[string]distro.Database{}
 	err := e.open(r, size, path)
 	if err == nil {
 		err = e.expandPostponed()
+	}
+	if err == nil {
+		err = e.markSystemFiles()
 	}
 	if err != nil {
 		clear(e.linked)
@@ -99,6 +106,7 @@ type expansion struct {
 
 	root      string // path of the outermost archive
 	postponed postponed
+	images    map[string]distro.Database // by the start of their members' paths
 }
 
 // skips reports whether path is left out. It does not ask again about a second member with
@@ -142,6 +150,11 @@ func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 		if e.visited++; e.visited == e.d.surveyAfter {
 			if e.refusal = e.survey(); e.refusal != nil {
 				return e.refusal
+			}
+		}
+		if m.InImage != "" {
+			if done, err := e.takeFromImage(m, path); done || err != nil {
+				return err
 			}
 		}
 		var f *File

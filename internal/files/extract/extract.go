@@ -37,6 +37,7 @@ type Dir struct {
 
 	shipped       bool        // see NewShipped
 	bundlesClosed atomic.Bool // see KeepBundlesClosed
+	readsRPM      atomic.Bool // see ReadRPMDatabases
 
 	surveyAfter int // tests lower it
 

@@ -2,6 +2,7 @@ package tools
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,6 +57,14 @@ type Input struct {
 	Program string // the executable that produced a core dump; may be empty
 	Arch    string // of a core dump or program; empty if it is unknown
 	Stem    string // a path to which commands add an extension for their own files
+
+	Loaded LoadedProgram // if Program is the dynamic loader
+}
+
+// A LoadedProgram was started as an argument of the dynamic loader, so debuggers don't find it in a core dump.
+type LoadedProgram struct {
+	Path   string // may be empty
+	Offset uint64 // by which the loader has moved its addresses
 }
 
 // A Block contains settings that the user enters into a tool.
@@ -137,7 +146,11 @@ func gdbBlocks(f Folder) []Block {
 }
 
 func gdbCommand(in Input) []step {
-	return singleStep(append([]string{gdbName(in.Arch), "-ix", in.Stem + ".gdb"}, in.target()...)...)
+	args := append([]string{gdbName(in.Arch), "-ix", in.Stem + ".gdb"}, in.target()...)
+	if p := in.Loaded; p.Path != "" {
+		args = append(args, "-ex", fmt.Sprintf("with confirm off -- add-symbol-file %s -o %#x", quotedPath(p.Path), p.Offset))
+	}
+	return singleStep(args...)
 }
 
 // nativeArchs lists the architectures that the gdb package of Debian and Ubuntu supports, by GOARCH.
@@ -208,6 +221,10 @@ func lldbCommand(in Input) []step {
 		args[2] = "command source " + quotedPath(args[2])
 	}
 	args = append(args, in.target()...)
+	if p := in.Loaded; p.Path != "" {
+		args = append(args, "-o", "target modules add "+quotedPath(p.Path))
+		args = append(args, "-o", fmt.Sprintf("target modules load --file %s --slide %#x", quotedPath(p.Path), p.Offset))
+	}
 	for _, line := range in.dsymCommands() {
 		args = append(args, "-o", line)
 	}

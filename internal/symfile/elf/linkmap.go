@@ -15,6 +15,12 @@ const (
 	maxLinks = 1 << 13
 )
 
+// ExecutedStart returns the address of the file that the kernel has executed for a core dump's process, or 0.
+func (f *File) ExecutedStart() (uint64, error) {
+	headers, err := f.auxiliary(auxHeaders)
+	return headers &^ (minPage - 1), err
+}
+
 // linked returns the path and the start of the program, and of the libraries that the dynamic loader lists.
 func (c *coreReader) linked() ([]Mapped, error) {
 	r := c.f.newPeeker()

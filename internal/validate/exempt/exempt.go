@@ -10,6 +10,7 @@ import (
 // A Binary holds the facts about an executable or library. Callers leave out what they don't know.
 type Binary struct {
 	Product  string
+	System   bool // see catalog.IsSystemFile
 	Runtime  runtimes.Kind
 	HasLines bool // it was pushed with line information, so it is the user's own unless only a compiler uses its name
 	Waived   bool // see Waivers
@@ -22,7 +23,7 @@ func Of(b Binary) catalog.Exemption {
 		return catalog.ExemptRuntime
 	case b.Waived:
 		return catalog.ExemptWaiver
-	case b.Product == catalog.SystemProduct:
+	case b.System, b.Product == catalog.SystemProduct:
 		return catalog.ExemptSystem
 	}
 	return catalog.NotExempt

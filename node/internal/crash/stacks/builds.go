@@ -134,7 +134,7 @@ func (j *job) identify(ctx context.Context, index int) error {
 
 func (m *module) selectBuild(b build) {
 	m.Keys, m.Problem, m.arch = b.keys, b.problem, b.first.File.Arch
-	m.selected = b.first.Package
+	m.selected, m.isSystemFile = b.first.Package, catalog.IsSystemFile(b.first.File.Path)
 }
 
 func whyNoBuild(c *api.Crash, packages, fit, listed int) string {

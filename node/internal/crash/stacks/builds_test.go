@@ -55,6 +55,8 @@ func (files) Package(catalog.PackageID) (catalog.Package, error) {
 	return catalog.Package{}, catalog.ErrNotFound
 }
 
+func (files) File(catalog.PackageID, int) (catalog.File, error) { return catalog.File{}, nil }
+
 func (files) Lookup(symid.IndexKey) ([]catalog.Candidate, error) { return nil, nil }
 
 func (files) LookupPreferGood(symid.IndexKey, int) ([]catalog.Candidate, error) { return nil, nil }

@@ -37,9 +37,10 @@ type module struct {
 	variants    []Module // other debug files with its ID: see variants.go
 	byVersion   bool     // the version of the crash has selected its debug file
 
-	selected   catalog.PackageID // has its build, if the product and version of the crash have selected it
-	owners     []catalog.Package // have its build
-	moreOwners bool              // than those
+	selected     catalog.PackageID // has its build, if the product and version of the crash have selected it
+	isSystemFile bool              // in that package
+	owners       []catalog.Package // have its build
+	moreOwners   bool              // than those
 
 	reached    bool // it has a frame
 	lacksRules bool // the caller of one of its frames is a guess, because its image is missing

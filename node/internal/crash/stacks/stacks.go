@@ -48,6 +48,7 @@ type Catalog interface {
 	ModuleNames(prefix string, limit int) ([]string, error)
 	HasName(names ...string) (bool, error)
 	Package(id catalog.PackageID) (catalog.Package, error)
+	File(id catalog.PackageID, no int) (catalog.File, error)
 	Lookup(key symid.IndexKey) ([]catalog.Candidate, error)
 	LookupPreferGood(key symid.IndexKey, limit int) ([]catalog.Candidate, error)
 }

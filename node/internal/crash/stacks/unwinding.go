@@ -106,7 +106,7 @@ func (j *job) adviseOnRules(scope catalog.Scope) []string {
 	advice := "push these files once from the machine that crashed, with `symkeep push --product system --version SYSTEM FILE...`, " +
 		"where SYSTEM is any name for that system, such as debian-12"
 	if j.crash.System.OS == "Linux" {
-		advice += " (`ldd` on your program prints the paths)"
+		advice += " (`ldd` on your program prints the paths). For a container, push its image with the build instead"
 	}
 	if strings.HasPrefix(j.crash.System.OS, "Windows") {
 		advice = "an operator can " + render.AdviceAddMicrosoft.Text()

@@ -83,22 +83,11 @@ func ownModules(c Catalog, modules []module, answers []api.StackModule) (own []*
 
 // ownersOf returns the packages that have a module, the oldest first. Failed and deleted packages count only if no good one has it.
 func ownersOf(c Catalog, m *module) (owners []catalog.Package, _ error) {
-	ids := []catalog.PackageID{m.selected}
-	if m.selected == "" {
-		files, err := filesOf(c, m.Keys)
-		if err != nil {
-			return nil, err
-		}
-		ids = nil
-		for _, f := range files {
-			if f.State == files[0].State {
-				ids = append(ids, f.Package)
-			}
-		}
-		slices.Sort(ids)
-		m.moreOwners = len(ids) >= manyOwners
+	ids, err := packagesWith(c, m)
+	if err != nil {
+		return nil, err
 	}
-	for _, id := range slices.Compact(ids) {
+	for _, id := range ids {
 		switch p, err := c.Package(id); {
 		case errors.Is(err, catalog.ErrNotFound): // removed since the lookup
 		case err != nil:
@@ -108,6 +97,32 @@ func ownersOf(c Catalog, m *module) (owners []catalog.Package, _ error) {
 		}
 	}
 	return owners, nil
+}
+
+// packagesWith returns the sorted IDs of the packages that have a module other than as a system file. It sets m.moreOwners.
+func packagesWith(c Catalog, m *module) (ids []catalog.PackageID, _ error) {
+	if m.selected != "" && !m.isSystemFile {
+		return []catalog.PackageID{m.selected}, nil
+	}
+	files, err := filesOf(c, m.Keys)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		if f.State != files[0].State {
+			continue
+		}
+		switch file, err := c.File(f.Package, f.File); {
+		case errors.Is(err, catalog.ErrNotFound): // removed since the lookup
+		case err != nil:
+			return nil, err
+		case !catalog.IsSystemFile(file.Path):
+			ids = append(ids, f.Package)
+		}
+	}
+	m.moreOwners = len(ids) >= manyOwners
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
 }
 
 // filesOf returns the files of the first key that has any. The key of an image is last, because builds for Windows may share it.

@@ -93,6 +93,9 @@ func inventoryOf(programs []*program) []catalog.InventoryEntry {
 	var first, rest []catalog.InventoryEntry
 	seen := map[platform]bool{}
 	for _, g := range programs {
+		if g.isSystemFile() { // no comparison needs them, and there are hundreds
+			continue
+		}
 		entry := catalog.InventoryEntry{System: g.system, Arch: g.arch, Path: g.main.path, Name: g.main.name, With: g.main.from.with, Image: g.main.image}
 		if debug := g.debugPart(); debug != nil {
 			entry.Lines, entry.Coverage = true, debug.coverage

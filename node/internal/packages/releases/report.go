@@ -105,6 +105,7 @@ func (r *report) addGap(g gap, file string) {
 
 // addPackageGap reports a gap for each program of a package, or once without a file if it has no programs.
 func (r *report) addPackageGap(g gap, programs []*program) {
+	programs = slices.DeleteFunc(slices.Clone(programs), (*program).isSystemFile)
 	if len(programs) == 0 {
 		r.addGap(g, "")
 	}

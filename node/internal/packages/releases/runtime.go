@@ -78,11 +78,18 @@ func (p *part) markCompilerLibrary() {
 // applies to all kinds of gaps.
 func (g *program) exemption(product string) catalog.Exemption {
 	pushedWithLines := g.debugPart() != nil && !g.main.from.isShipped()
-	return exempt.Of(exempt.Binary{Product: product, Runtime: g.main.runtime, HasLines: pushedWithLines})
+	return exempt.Of(exempt.Binary{Product: product, System: g.isSystemFile(), Runtime: g.main.runtime, HasLines: pushedWithLines})
 }
 
-// isRuntime reports whether a program comes with a toolchain.
-func (g *program) isRuntime() bool { return g.exemption(g.main.from.Product) == catalog.ExemptRuntime }
+// isSystemFile reports whether a program belongs to the distribution in a container image. It doesn't if the team has pushed a file for it.
+func (g *program) isSystemFile() bool {
+	return !slices.ContainsFunc(g.parts, func(p *part) bool { return !catalog.IsSystemFile(p.path) })
+}
+
+// isRuntime reports whether a program comes with a toolchain or a base image.
+func (g *program) isRuntime() bool {
+	return g.isSystemFile() || g.exemption(g.main.from.Product) == catalog.ExemptRuntime
+}
 
 // isUncounted reports whether a build is left out of its version's programs, because a later push replaced it or because it is a
 // runtime. Runtimes do count in the "system" product.

@@ -61,7 +61,7 @@ func (e *Explainer) Exemption(ctx context.Context, p catalog.Package, file catal
 }
 
 func (f *finder) exemptionOfFile(ctx context.Context, p catalog.Package, file catalog.File) (_ catalog.Exemption, err error) {
-	b := exempt.Binary{Product: p.Product}
+	b := exempt.Binary{Product: p.Product, System: catalog.IsSystemFile(file.Path)}
 	if validate.LacksLines(file.Findings) {
 		b.Runtime = validate.RuntimeKind(file.Path, false, file.Findings)
 		b.Waived, err = f.isWaived(ctx, p, file)

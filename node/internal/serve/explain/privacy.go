@@ -50,7 +50,7 @@ func (f *finder) mayBeOwn(ref view.FileRef) bool {
 	if err != nil {
 		return true
 	}
-	b := exempt.Binary{Product: p.Product}
+	b := exempt.Binary{Product: p.Product, System: catalog.IsKnownSystemFile(file.Path)}
 	if kind := validate.RuntimeKind(file.Path, false, file.Findings); kind != runtimes.Launcher { // a launcher has its application's name
 		b.Runtime = kind
 	}

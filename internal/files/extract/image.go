@@ -1,0 +1,71 @@
+package extract
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
+	"symkeep/internal/files/distro"
+)
+
+// This file marks the system files of container images. That happens after the expansion, because the package database may be
+// anywhere in an image.
+
+// ReadRPMDatabases lets Expand recognize the system files of images that use rpm. Only clients may call it; see distro.Read.
+func (d *Dir) ReadRPMDatabases() { d.readsRPM.Store(true) }
+
+// takeFromImage records that m belongs to a container image, and keeps it if it is part of the package database. It reports whether
+// the expansion is done with m. path is as in File.
+func (e *expansion) takeFromImage(m container.Member, path string) (done bool, err error) {
+	root := strings.TrimSuffix(path, m.InImage)
+	if e.images[root] == nil {
+		e.images[root] = distro.Database{}
+	}
+	if m.Reader == nil || !distro.IsDatabase(m.InImage) {
+		return distro.IsPackageCache(m.InImage), nil
+	}
+	e.images[root][m.InImage], _, err = e.d.Keep(m.Reader)
+	return true, err
+}
+
+// markSystemFiles moves the distribution's files of each image into catalog.SystemDir or catalog.GuessedSystemDir.
+func (e *expansion) markSystemFiles() error {
+	for _, root := range slices.Sorted(maps.Keys(e.images)) {
+		db := e.images[root]
+		system, err := distro.Read(db, e.d.readsRPM.Load())
+		if err != nil {
+			return err
+		}
+		for i := range e.files {
+			f := &e.files[i]
+			inImage, found := strings.CutPrefix(f.Path, root)
+			if !found || f.Ignored || f.skipped || f.SystemPackage != "" {
+				continue
+			}
+			f.Image = strings.TrimSuffix(root, "/")
+			if f.SystemPackage, err = packageOf(system, f.Local); err != nil {
+				return err
+			}
+			switch {
+			case f.SystemPackage != "":
+				f.Path = root + catalog.SystemDir + "/" + inImage
+				f.Ignored = f.Archive != nil // such as a corrupt archive among the tests of Python
+			case len(db) == 0 && distro.MayBeSystemLibrary(inImage):
+				f.Path = root + catalog.GuessedSystemDir + "/" + inImage
+			}
+		}
+	}
+	return nil
+}
+
+func packageOf(system *distro.Files, local string) (string, error) {
+	file, err := os.Open(local)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	return system.PackageOf(file)
+}

@@ -3,9 +3,10 @@ package yamlfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"sort"
 	"strings"
 	"unicode/utf8"
 
@@ -19,57 +20,62 @@ const BackslashAdvice = `backslashes are escape characters inside double quotes,
 
 // Parse parses a file with one document, which must be UTF-8. The node of an empty file has no content.
 func Parse(data []byte) (*yaml.Node, error) {
-	for i, line := range bytes.Split(data, []byte("\n")) {
+	lines := bytes.SplitAfter(data, []byte("\n"))
+	for i, line := range lines {
 		if !utf8.Valid(line) {
 			return nil, fmt.Errorf("line %d: not UTF-8: save the file as UTF-8", i+1) // there may be a password in it
 		}
 	}
-	doc, next := &yaml.Node{}, &yaml.Node{}
-	d := yaml.NewDecoder(bytes.NewReader(data))
-	if err := d.Decode(doc); err != nil && err != io.EOF {
-		if line := tabbedLine(data); line > 0 && tabError().MatchString(err.Error()) {
-			return nil, fmt.Errorf("invalid YAML: line %d is indented with a tab: use spaces instead", line)
-		}
-		if line := starredLine(data, err); line > 0 {
-			return nil, fmt.Errorf("invalid YAML: line %d: put a value that begins with * in quotes", line)
-		}
-		if text := err.Error(); strings.Contains(text, "escape") || strings.Contains(text, "decimal number") || bytes.Contains(data, []byte(`\"`)) {
-			return nil, fmt.Errorf("invalid YAML: %v: %s", err, BackslashAdvice)
-		}
-		return nil, fmt.Errorf("invalid YAML: %v", err)
+	doc, next, err := parseTwo(data)
+	if err != nil {
+		return nil, syntaxError(lines, err)
 	}
-	switch err := d.Decode(next); {
-	case err == nil && next.Content[0].Tag != "!!null":
+	if len(next.Content) > 0 && next.Content[0].Tag != "!!null" {
 		return nil, fmt.Errorf("line %d: the file must contain only one YAML document", next.Content[0].Line)
-	case err != nil && err != io.EOF:
-		return nil, fmt.Errorf("invalid YAML: %v", err)
 	}
 	return doc, nil
 }
 
-// tabError matches the errors that the YAML parser reports for a tab.
-var tabError = lazyre.New(`cannot start any token|tab character`)
-
-// tabbedLine returns the number of the first line that is indented with a tab, or 0 if there is none.
-func tabbedLine(data []byte) int {
-	for i, line := range bytes.Split(data, []byte("\n")) {
-		if bytes.HasPrefix(bytes.TrimLeft(line, " -"), []byte("\t")) {
-			return i + 1
-		}
+// parseTwo returns the first two documents, which may be empty.
+func parseTwo(data []byte) (first, second *yaml.Node, err error) {
+	first, second = &yaml.Node{}, &yaml.Node{}
+	d := yaml.NewDecoder(bytes.NewReader(data))
+	if err = d.Decode(first); err == nil {
+		err = d.Decode(second)
 	}
-	return 0
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return first, second, err
 }
 
 var (
-	aliasError   = lazyre.New(`unknown anchor|expected alphabetic or numeric character`)
-	starredValue = lazyre.New(`^(?:[^#'"]|'[^']*'|"[^"]*")*?(?:: |- |\[|,) *\*`)
+	errorPrefix = lazyre.New(`^yaml: (line \d+: )?`)
+	aliasError  = lazyre.New(`unknown anchor|expected alphabetic or numeric character`)
 )
 
-// starredLine returns the number of the first line with an unquoted pattern such as *.pdb, if the parser has failed because it took
-// one for an alias. Otherwise it returns 0.
-func starredLine(data []byte, err error) int {
-	if !aliasError().MatchString(err.Error()) {
-		return 0
+// syntaxError explains an error of the parser. That names no line, or the one at which the surrounding block begins. The mistake is in
+// the last line that is needed to cause the error.
+func syntaxError(lines [][]byte, err error) error {
+	at := sort.Search(len(lines)-1, func(i int) bool {
+		_, _, partErr := parseTwo(bytes.Join(lines[:i+1], nil))
+		return partErr != nil && partErr.Error() == err.Error()
+	})
+	line, problem := string(lines[at]), errorPrefix().ReplaceAllString(err.Error(), "")
+	advice := "check the indentation, and put values with special characters in quotes"
+	switch {
+	case strings.HasPrefix(strings.TrimLeft(line, " -"), "\t"):
+		return fmt.Errorf("invalid YAML: line %d is indented with a tab: use spaces instead", at+1)
+	case aliasError().MatchString(problem) && strings.Contains(line, "*"):
+		return fmt.Errorf("invalid YAML: line %d: put a value that begins with * in quotes", at+1)
+	case strings.HasPrefix(line, "```"):
+		advice = "remove the Markdown code fences"
+	case strings.Contains(line, `\`) && strings.Contains(line, `"`):
+		advice = BackslashAdvice
+	case at > 0 && strings.HasSuffix(strings.TrimSpace(string(lines[at-1])), "[]"):
+		advice = "to add entries to the list, remove the [] in the previous line"
+	case bytes.ContainsRune(bytes.Join(lines[:at+1], nil), '\u00a0'):
+		advice = "replace the no-break spaces (U+00A0) in or before this line with ordinary spaces"
 	}
-	return 1 + slices.IndexFunc(bytes.Split(data, []byte("\n")), starredValue().Match)
+	return fmt.Errorf("invalid YAML: line %d: %s: %s", at+1, problem, advice)
 }

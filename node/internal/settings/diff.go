@@ -17,12 +17,14 @@ type line struct {
 	shown string // without secrets
 }
 
-// differences compares two files that have all sections.
-func differences(old, next file) []api.SettingsChange {
+// A listing has the lines of each section of a file. An absent section has no entry.
+type listing map[string][]line
+
+// differences compares two listings that have all sections.
+func differences(old, next listing) []api.SettingsChange {
 	changes := []api.SettingsChange{}
-	oldLines, nextLines := linesOf(old), linesOf(next)
-	for _, s := range sectionsOf(old) {
-		removed, added := oldLines[s.name], nextLines[s.name]
+	for _, s := range sectionsOf(fileOf(state{})) { // for their order
+		removed, added := old[s.name], next[s.name]
 		if slices.Contains(orderedSections, s.name) {
 			removed, added = withoutCommonEnds(removed, added)
 		} else {
@@ -36,15 +38,14 @@ func differences(old, next file) []api.SettingsChange {
 	return changes
 }
 
-// linesOf returns the lines of each section that a file has.
-func linesOf(f file) map[string][]line {
-	lines := map[string][]line{}
-	safe := sectionsOf(f.withoutSecrets())
-	for i, s := range sectionsOf(f) {
-		shown := split(safe[i].value)
-		lines[s.name] = []line{}
-		for k, exact := range split(s.value) {
-			lines[s.name] = append(lines[s.name], line{exact, shown[k]})
+func linesOf(f file) listing {
+	lines := listing{}
+	for _, s := range sectionsOf(f) {
+		lines[s.name] = convert(split(s.value), func(text string) line { return line{text, text} })
+	}
+	for _, s := range sectionsOf(file{Notifications: f.Notifications}.withoutSecrets()) {
+		for i, text := range split(s.value) {
+			lines[s.name][i].shown = text
 		}
 	}
 	return lines

@@ -157,7 +157,7 @@ func TestExamplesParse(t *testing.T) {
 
 func TestShownWebhook(t *testing.T) {
 	for _, address := range []string{
-		"https://chat.example.org", "https://chat.example.org/hook", "http://ci:8080/api/v2/build-hooks/7/", "https://chat.example.org/T000/{secret}?x=1",
+		"https://chat.example.org", "https://chat.example.org/hook", "http://ci:8080/api/v2/build-hook-12/7/", "https://chat.example.org/T000/{secret}?x=1",
 	} {
 		if got := shownWebhook(address); got != address {
 			t.Errorf("shownWebhook(%q) = %q, want it unchanged", address, got)

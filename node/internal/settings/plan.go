@@ -47,11 +47,12 @@ func (s *Service) plan(ctx context.Context, text string) (*plan, error) {
 		return nil, err
 	}
 	p := &planner{Service: s, plan: plan{lines: lines}, old: old, next: old}
-	p.readSections(ctx, f)
+	current := linesOf(fileOf(old))
+	p.readSections(ctx, f, current)
 	if err := p.result(); err != nil {
 		return nil, err
 	}
-	p.Changes = differences(fileOf(p.old), fileOf(p.next))
+	p.Changes = differences(current, linesOf(fileOf(p.next)))
 	for i := range p.Changes {
 		p.Changes[i].Effects = p.addToCommand(ctx, p.Changes[i].Section)
 	}
@@ -126,9 +127,9 @@ func (p *planner) warn(path, text string) {
 	}
 }
 
-// readSections sets the next state from the sections that differ from the old one.
-func (p *planner) readSections(ctx context.Context, f file) {
-	current, written := linesOf(fileOf(p.old)), linesOf(f)
+// readSections sets the next state from the sections that differ from the current ones.
+func (p *planner) readSections(ctx context.Context, f file, current listing) {
+	written := linesOf(f)
 	for _, section := range []struct {
 		name string
 		read func()

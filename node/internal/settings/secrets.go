@@ -18,7 +18,9 @@ import (
 const hiddenPath = "{hidden}"
 
 // plainPath matches paths such as /api/v2/build-hooks, whose elements are too short and too regular to be generated secrets.
-var plainPath = lazyre.New(`^(/([a-z]{1,13}\d{0,2}([-_.][a-z]{1,13}\d{0,2}){0,2}|\d{1,3}))*/?$`)
+var plainPath = lazyre.New(`^(/` + plainWord + `([-_.]` + plainWord + `){0,2})*/?$`)
+
+const plainWord = `([a-z]{1,13}\d{0,3}|\d{1,4})`
 
 // withoutSecrets hides the webhook URLs that may contain a secret.
 func (f file) withoutSecrets() file {

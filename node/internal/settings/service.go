@@ -3,8 +3,9 @@
 // It has no checks of its own for the values. It converts each section to the request of the corresponding command, and calls the part
 // that owns the setting. One Raft command then saves all changes, on the condition that nobody has changed a setting in the meantime.
 //
-// To add a setting, give it a field in file, fill that in fileOf, and read it in the section's method of planner. TestFileIsComplete
-// fails until you do.
+// To add a setting, give it a field in file, fill that in fileOf, and read it in the section's method of planner. A new section also
+// needs a comment in help, a row in readSections and a case in addToCommand. TestFileIsComplete and TestSectionsAreComplete fail if the
+// file lacks a stored setting, so add the setting to randomSettings in package node to test the rest.
 package settings
 
 import (

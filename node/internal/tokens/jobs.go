@@ -75,20 +75,21 @@ func (r *Registry) newJobToken(ctx context.Context, who holder, grant catalog.Gr
 
 // LocksOut reports whether an operator who has logged in through a trust rule could no longer do so if the rules changed from old to next.
 func LocksOut(t catalog.Token, old, next map[string]catalog.JobRule) bool {
-	var admitting []string
+	removed, kept := 0, 0
 	for id, rule := range old {
-		if rule.Role == catalog.RoleOperator && (t.LoginRules == nil || slices.Contains(t.LoginRules, id)) {
-			admitting = append(admitting, id)
+		mayAdmit := rule.Role == catalog.RoleOperator && (t.LoginRules == nil || slices.Contains(t.LoginRules, id))
+		if _, stays := next[id]; mayAdmit && stays {
+			kept++
+		} else if mayAdmit {
+			removed++
 		}
 	}
-	isRemoved := func(id string) bool { return next[id].Role != catalog.RoleOperator }
-	removed := slices.DeleteFunc(slices.Clone(admitting), func(id string) bool { return !isRemoved(id) })
 	if t.LoginRules != nil {
-		return len(removed) > 0 && len(removed) == len(admitting)
+		return removed > 0 && kept == 0
 	}
 	// A login from before the raise does not name its rules, so it may depend on any of them.
 	isLogin := IsForJob(t) && (strings.HasPrefix(t.Label, jobLabel) || strings.HasPrefix(t.Label, catalog.LoginLabel))
-	return isLogin && len(removed) > 0
+	return isLogin && removed > 0
 }
 
 // shorten appends words of text to the label, as long as the label does not become too long. The text is from the issuer, so

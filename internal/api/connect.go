@@ -111,7 +111,7 @@ const DebuggerTestTime = 10 * time.Minute
 const HeaderScript = "X-Symkeep-Script"
 
 // DebuggerRequests answers GET /api/v1/debugger-requests. It has the latest requests that debuggers sent from
-// the address of the client to any node. Nodes store requests for DebuggerTestTime after this request.
+// the address of the client to any node. Nodes store requests for 10 minutes (DebuggerTestTime) after this request.
 type DebuggerRequests struct {
 	From     string            `json:"from"` // the address
 	Requests []DebuggerRequest `json:"requests"`

@@ -12,7 +12,7 @@ const MaxFindQueries = 200
 
 // A FindQuery is GET /api/v1/find?q=&name=, and one of a FindRequest.
 type FindQuery struct {
-	Q string `json:"q"` // as symid.ParseQuery reads it
+	Q string `json:"q"` // a lookup path, a URL or an ID, as for `symkeep find`
 	// Name is that of the file which is meant, for keys that do not say it: other ids
 	// of the name are the nearest misses.
 	Name string `json:"name,omitempty"`
@@ -25,7 +25,7 @@ type FindQuery struct {
 // FindRequest is POST /api/v1/find, which changes nothing: many keys in one request,
 // such as those of the modules of a dump.
 type FindRequest struct {
-	Queries []FindQuery `json:"queries"`
+	Queries []FindQuery `json:"queries"` // at most MaxFindQueries
 	// Behind says that the caller heeds FindResponse.Behind. Others are told that the node is
 	// unavailable, where it may be wrong that a key is not served.
 	Behind bool `json:"behind,omitempty"`

@@ -42,7 +42,7 @@ type FileEntry struct {
 	Path   string         `json:"path"`
 	Size   int64          `json:"size"`
 	SHA256 catalog.Digest `json:"sha256"`
-	Source string         `json:"source,omitempty"` // of a source file: its path in debug information, of symid.CleanSource
+	Source string         `json:"source,omitempty"` // of a source file: its absolute path in the debug information, as symid.CleanSource writes it
 }
 
 // AddFilesRequest is POST /api/v1/packages/ID/files: the files numbered from
@@ -169,7 +169,7 @@ type PackagesQuery struct {
 	By          string            `json:"by,omitempty"`          // who pushed it: name or id of the token, user, user@host or address; case does not count
 	Since       time.Time         `json:"since,omitzero"`        // opened then or later
 	Until       time.Time         `json:"until,omitzero"`        // opened before
-	BuiltBefore time.Time         `json:"built_before,omitzero"` // catalog.Package.Built is before
+	BuiltBefore time.Time         `json:"built_before,omitzero"` // built before then, as catalog.Package.Built says
 	LargerThan  int64             `json:"larger_than,omitempty"` // bytes of all files
 	Before      catalog.PackageID `json:"before,omitempty"`
 	Limit       int               `json:"limit,omitempty"` // 0 means 50; at most 500

@@ -8,7 +8,7 @@ import (
 
 // Retention answers GET /api/v1/cluster/retention. It has the rules that decide how long packages are stored.
 type Retention struct {
-	Rules   []string `json:"rules"`    // in the form of catalog.ParseRetentionRules; the first rule that applies decides
+	Rules   []string `json:"rules"`    // such as "version=*nightly* days=30"; the first rule that applies decides
 	PinTags []string `json:"pin_tags"` // patterns of Git tags whose packages are never deleted
 
 	Warnings []string `json:"warnings,omitempty"` // about rules that probably do not do what their author means

@@ -35,7 +35,7 @@ type Stack struct {
 	Frames     []Frame `json:"frames"`
 	Truncated  bool    `json:"truncated,omitempty"`  // frames may be missing
 	Incomplete string  `json:"incomplete,omitempty"` // why, if Truncated is true
-	// Certain is true if the stack is whole, and Frame.Certain is true for all its frames.
+	// Certain is true if the stack is whole, and none of its frames is doubtful.
 	Certain bool `json:"certain"`
 }
 

@@ -47,18 +47,18 @@ const (
 // A NotifyRule says who is told of packages and alarms. Rules exist since feature level 7.
 type NotifyRule struct {
 	Name    string    `json:"name"`              // unique among the rules
-	Product string    `json:"product,omitempty"` // as in MatchPattern; empty: all
+	Product string    `json:"product,omitempty"` // with * as a wildcard; empty: all
 	Branch  string    `json:"branch,omitempty"`  // of the label branch, likewise
 	On      []Outcome `json:"on"`
 	To      []string  `json:"to"` // email addresses, author and pusher; or only "webhook URL", github or gitlab
 
-	// Domains of mail addresses that TargetAuthor and TargetPusher stand for, as in MatchPattern. Empty: those of the
+	// Domains of mail addresses that TargetAuthor and TargetPusher stand for, with * as a wildcard. Empty: those of the
 	// addresses in the settings. The addresses come from labels of a push.
 	Domains []string `json:"domains,omitempty"`
 
 	Secret string   `json:"secret,omitempty"` // name of the secret for the webhook, GitHub or GitLab. Each node reads secrets from a file
 	API    string   `json:"api,omitempty"`    // base URL of the API of GitHub or GitLab
-	Repos  []string `json:"repos,omitempty"`  // repositories that get a status, as in MatchPattern
+	Repos  []string `json:"repos,omitempty"`  // repositories that get a status, with * as a wildcard
 
 	Format WebhookFormat `json:"format,omitempty"` // of the webhook; since feature level 8
 

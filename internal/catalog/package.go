@@ -230,7 +230,7 @@ type Claim struct {
 type File struct {
 	No       int         `json:"no"`               // position in the package, from 0
 	Path     string      `json:"path"`             // slash-separated, relative, checked by CheckPath
-	Source   string      `json:"source,omitempty"` // of a source file: its path in debug information, of symid.CleanSource
+	Source   string      `json:"source,omitempty"` // of a source file: its absolute path in the debug information, as symid.CleanSource writes it
 	Size     int64       `json:"size"`
 	SHA256   Digest      `json:"sha256"` // names the blob
 	Kind     FileKind    `json:"kind,omitempty"`

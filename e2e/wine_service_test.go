@@ -56,6 +56,7 @@ func (w *wine) service(t *testing.T, upstream *node) {
 	s.pushDuringBackup(t)
 	s.purgeDuringDownload(t)
 	s.killDuringPush(t)
+	w.run(t, `symkeep bucket backup && symkeep backup verify C:\backup`, 0, `C:\backup`, "a restore would serve every file")
 	w.run(t, `symkeep bucket set "`+bucket.URL+`" && symkeep bucket backup`, 0)
 	w.run(t, `symkeep cluster join `+upstream.gossip, 1, "not supported")
 	w.run(t, `symkeep cluster check || echo warnings`, 0, "runs standalone")
@@ -102,8 +103,8 @@ func (s *wineService) install(t *testing.T, bucketCredentials string) {
 	// As with the default settings, only the public port listens at the advertised address.
 	s.n.http = strings.Replace(s.n.http, "127.0.0.1", "127.0.0.2", 1)
 	s.write(t, config, fmt.Appendf([]byte(defaults), "advertise: 127.0.0.2\nhttp-addr: %s\npeer-addr: %s\ngossip-addr: %s\n"+
-		"share-dir: share\nshare-unpacked-dir: unpacked\nbucket-credentials-file: Z:%s\n", s.n.http, s.n.peer, s.n.gossip, bucketCredentials))
-	s.run(t, `net start symkeep && symkeep service start`, 0)
+		"share-dir: share\nshare-unpacked-dir: unpacked\nbackup-dir: C:\\backup\nbucket-credentials-file: Z:%s\n", s.n.http, s.n.peer, s.n.gossip, bucketCredentials))
+	s.run(t, `mkdir C:\backup && net start symkeep && symkeep service start`, 0)
 	s.run(t, `symkeep token create --role operator first --data-dir `+serviceHome+`\data >admin.token`, 0)
 	if t.Failed() {
 		t.FailNow()

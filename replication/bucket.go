@@ -21,6 +21,7 @@ import (
 const (
 	bucketWorkers = 16       // of each lane that waits for the bucket
 	uploadShare   = 64 << 10 // bytes per second of a limited rate for each upload, because servers close connections that are too slow
+	smallUpload   = 64 << 10 // bytes; larger uploads are limited to bucketWorkers, because of their buffers
 	bucketPoll    = time.Second
 	bucketPause   = time.Second // of a worker after an error, so that a long queue does not flood a failing bucket
 	freshCopy     = time.Minute // a newer copy of a cold blob stays, because a share or a push is about to use it
@@ -151,6 +152,14 @@ func (r *Replicator) openForUpload(ctx context.Context, row catalog.Blob) (_ io.
 func (r *Replicator) upload(ctx context.Context, s *repo.Store, row catalog.Blob) error {
 	if err := s.CheckOwner(ctx); err != nil {
 		return err
+	}
+	if row.Packed.Size > smallUpload {
+		select {
+		case r.largeUploads <- struct{}{}:
+			defer func() { <-r.largeUploads }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 	f, release, err := r.openForUpload(ctx, row)
 	if err != nil {

@@ -168,6 +168,7 @@ type Replicator struct {
 	damaged  atomic.Int64  // copies set aside
 
 	fetches, largeFetches chan struct{} // as pulls and large, for the bucket
+	largeUploads          chan struct{}
 	opening               chan struct{} // see maxOpening
 	peerFetches           chan struct{} // bounds the fetches for peers, so that readers still get one
 	shared                *download.Objects
@@ -229,9 +230,9 @@ func New(cfg Config) (*Replicator, error) {
 		memory: newMemory(memorySize), cfg: cfg, store: cfg.Store, log: cfg.Logger, queue: q, started: cfg.Now(),
 		pulls: make(chan struct{}, 2*cfg.Workers), large: make(chan struct{}, maxLarge),
 		fetches: make(chan struct{}, 2*bucketWorkers), largeFetches: make(chan struct{}, maxLarge), opening: make(chan struct{}, maxOpening),
-		peerFetches: make(chan struct{}, bucketWorkers/2),
-		shared:      download.NewObjects(cfg.Store),
-		wake:        make(chan struct{}, 1), rescan: make(chan struct{}, 1), scrubNow: make(chan struct{}, 1), round: o,
+		peerFetches: make(chan struct{}, bucketWorkers/2), largeUploads: make(chan struct{}, bucketWorkers),
+		shared: download.NewObjects(cfg.Store),
+		wake:   make(chan struct{}, 1), rescan: make(chan struct{}, 1), scrubNow: make(chan struct{}, 1), round: o,
 		idle: make(chan struct{}, 1), fresh: make(map[catalog.Digest]bool), flights: make(map[flightKey]*flight),
 		suspects: make(map[catalog.Digest]bool), doubts: make(map[doubt]time.Time), silent: make(map[catalog.NodeID]time.Time), unread: make(map[catalog.Digest]bool), failing: make(map[catalog.Digest]string),
 	}

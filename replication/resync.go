@@ -64,6 +64,9 @@ var lanes = [...]lane{pullLane, lostLane, choreLane, fetchLane, objectLane, uplo
 // away.
 const lostWorkers = 4
 
+// directoryFactor multiplies the workers that upload to a directory, so that many small files share each sync.
+const directoryFactor = 8
+
 // workers is how many blobs of a lane are worked on at the same time.
 func (r *Replicator) workers(l lane) int {
 	switch l {
@@ -72,6 +75,9 @@ func (r *Replicator) workers(l lane) int {
 	case uploadLane:
 		if rate := r.cfg.Catalog.Settings().RepairRate; rate > 0 {
 			return min(int(min(max(rate/uploadShare, 2), bucketWorkers)), r.cfg.Workers)
+		}
+		if r.cfg.Bucket.State().IsDirectory() {
+			return directoryFactor * r.cfg.Workers
 		}
 		fallthrough
 	case fetchLane, objectLane:
@@ -83,7 +89,7 @@ func (r *Replicator) workers(l lane) int {
 func (r *Replicator) resyncLoop(ctx context.Context) error {
 	s := &resyncer{
 		r: r, busy: make(map[catalog.Digest]bool),
-		ends: make(chan finished, len(lanes)*r.cfg.Workers), settled: make(chan []outcome, 1),
+		ends: make(chan finished, (len(lanes)+directoryFactor)*r.cfg.Workers), settled: make(chan []outcome, 1),
 	}
 	defer s.tasks.Wait()
 	for ctx.Err() == nil {

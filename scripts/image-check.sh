@@ -3,8 +3,8 @@
 #
 # Debian as debootstrap installs it takes the place of both base images, and modules come from this machine. Podman takes
 # the place of Docker, in a network namespace. The script runs the first block under "Containers" in docs/install.md,
-# and adds the restrictions of deploy/kubernetes. The node must take a push with a token, and offer the CLI for every
-# platform. To build fewer of them, set SYSTEMS=linux/amd64.
+# and adds the restrictions of deploy/kubernetes. The node must take a push with a token, back it up to a directory, and
+# offer the CLI for every platform. To build fewer of them, set SYSTEMS=linux/amd64.
 # Needs: root, go, curl, buildah, podman, runc, debootstrap. It takes minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -73,6 +73,15 @@ for system in ${systems//\//-}; do
 	[[ $built = *GOARCH=${system#*-}*GOOS=${system%-*}* ]] || { echo "the CLI for $system was built for another platform"; exit 1; }
 done
 podman exec symkeep symkeep version
+
+# The same node gets a backup directory, as docs/reference/backups.md describes.
+podman stop --time 60 symkeep >/dev/null
+podman rm symkeep >/dev/null
+install -d -m 700 -o 65532 backup
+docker run -d --name symkeep -v symkeep:/data -e SYMKEEP_NAME=symbols -v "$tmp/backup:/backup" -e SYMKEEP_BACKUP_DIR=/backup symkeep
+podman exec symkeep symkeep cluster wait
+symkeep bucket backup
+symkeep backup verify backup
 podman stop --time 60 symkeep >/dev/null
 status=$(podman inspect --format '{{.State.ExitCode}}' symkeep)
 [ "$status" = 0 ] || { podman logs symkeep; echo "the container ended with status $status, wanted 0"; exit 1; }

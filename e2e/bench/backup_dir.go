@@ -14,6 +14,9 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"symkeep/internal/api"
+	"symkeep/internal/sys/sleep"
 )
 
 // The files of the backup to a directory, at full scale.
@@ -58,7 +61,7 @@ func backupToDirectory(ctx context.Context, cfg config, t *table) error {
 		return err
 	}
 	steps := [2]func() error{
-		func() error { return n.backUp(ctx, backup) },
+		func() error { return n.firstBackup(ctx, backup) },
 		func() error { return rsyncAndSync(ctx, filepath.Join(n.dataDir(), "blobs"), backup) },
 	}
 	seconds, err := inPairs(cfg.rounds, func(_, side int) (float64, error) {
@@ -101,6 +104,21 @@ func makeBackupFiles(dir string, largeBytes int64, smallFiles int) error {
 		}
 	}
 	return nil
+}
+
+// firstBackup starts backups to an empty directory, and waits until one is complete. `bucket backup` would wait for a second one.
+func (n *node) firstBackup(ctx context.Context, dir string) error {
+	client, err := api.NewClient(n.url())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	st, err := client.SetBucket(ctx, api.SetBucketRequest{URL: dir})
+	for err == nil && st.Backup.Key == "" {
+		sleep.For(ctx, 50*time.Millisecond)
+		st, err = client.Bucket(ctx)
+	}
+	return err
 }
 
 func rsyncAndSync(ctx context.Context, from, to string) error {

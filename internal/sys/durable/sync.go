@@ -18,15 +18,15 @@ func Sync(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// SyncDirIn is Sync for a directory inside root. It accepts network file systems that can't sync a directory, because their servers
-// store each change before they confirm it.
-func SyncDirIn(root *os.Root, dir string) error {
+// SyncDirIn is Sync for a directory inside root, which it opens and passes to sync. It accepts network file systems that can't sync a
+// directory, because their servers store each change before they confirm it.
+func SyncDirIn(root *os.Root, dir string, sync func(*os.File) error) error {
 	f, err := root.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if err := f.Sync(); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+	if err := sync(f); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	return nil

@@ -28,5 +28,7 @@ func Sync(path string) error {
 	return retry(flush)
 }
 
-// SyncDirIn is Sync for a directory inside root.
-func SyncDirIn(root *os.Root, dir string) error { return Sync(filepath.Join(root.Name(), dir)) }
+// SyncDirIn is Sync for a directory inside root. It ignores the function, because root can't open a directory for writing.
+func SyncDirIn(root *os.Root, dir string, _ func(*os.File) error) error {
+	return Sync(filepath.Join(root.Name(), dir))
+}

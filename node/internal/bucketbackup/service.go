@@ -43,6 +43,7 @@ const (
 	oldAfter    = 3  // times catalog.Bucket.BackupEvery
 	maxRequests = 16 // at a time
 	pageRows    = 1000
+	prefixRows  = 128 // in a page of eachBlob, which discards the rows that follow its prefix
 )
 
 // A Service is the part of a node that manages the bucket. It is safe for concurrent use.
@@ -189,7 +190,7 @@ func (s *Service) isDue(last catalog.BucketRun, asked uint64, every time.Duratio
 // eachBlob calls f for the rows whose digest begins with a byte.
 func (s *Service) eachBlob(ctx context.Context, first byte, f func(catalog.Blob) error) error {
 	for after := (catalog.Digest{first}); ctx.Err() == nil; { // no file has the digest that this skips
-		rows, err := s.Catalog.Blobs(after, pageRows)
+		rows, err := s.Catalog.Blobs(after, prefixRows)
 		if err != nil || len(rows) == 0 {
 			return err
 		}

@@ -81,7 +81,7 @@ func (c *Client) Close() {
 
 func (c *Client) send(r Request) (Response, error) {
 	if c.Command == nil {
-		return run(r), nil
+		return run(r, nil), nil
 	}
 	p, err := c.running()
 	if err != nil {

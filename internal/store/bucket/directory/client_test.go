@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -96,9 +97,42 @@ func TestLateRequestChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, op := range []Op{Write, Remove} {
-		resp := run(Request{Op: op, Dir: dir, Limit: -1, Key: "owner", Temp: "a", Data: []byte("old")})
+		resp := run(Request{Op: op, Dir: dir, Limit: -1, Key: "owner", Temp: "a", Data: []byte("old")}, nil)
 		if got, _ := os.ReadFile(owner); resp.Fault != Failed || string(got) != "new" {
 			t.Errorf("operation %d = %+v, and the object has %q", op, resp, got)
 		}
+	}
+}
+
+// A burst shares its syncs if the test's file system allows that. Every write must still end, and be complete.
+func TestBurstOfWrites(t *testing.T) {
+	c, dir := &Client{Command: childCommand}, t.TempDir()
+	defer c.Close()
+	var writes sync.WaitGroup
+	for i := range 10 * burstSyncs {
+		writes.Go(func() {
+			name := strconv.Itoa(i)
+			resp, err := c.Do(t.Context(), Request{Op: Write, Dir: dir, MayBeEmpty: true, Limit: time.Minute, Key: "a/b/" + name, Temp: name, Data: []byte(name)})
+			if got, _ := os.ReadFile(filepath.Join(dir, "a", "b", name)); err != nil || resp.Fault != 0 || string(got) != name {
+				t.Errorf("write %s = %+v, %v, and the file has %q", name, resp, err, got)
+			}
+		})
+	}
+	writes.Wait()
+}
+
+// A file must not count on a sync that began before it was written.
+func TestSealedBatchIsNotJoined(t *testing.T) {
+	var s syncer
+	first, _, _ := s.join(1)
+	if same, _, isNew := s.join(1); same != first || isNew {
+		t.Error("a second file has not joined the open batch")
+	}
+	if other, _, _ := s.join(2); other == first {
+		t.Error("a file has joined the batch of another file system")
+	}
+	s.seal(first)
+	if next, previous, isNew := s.join(1); next == first || previous != first || !isNew {
+		t.Error("a file has joined a batch that has begun")
 	}
 }

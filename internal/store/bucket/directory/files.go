@@ -15,6 +15,7 @@ import (
 
 const (
 	tempDir        = ".symkeep-tmp"
+	largePiece     = 1 << 20   // gains nothing from sharing a sync
 	abandonedAfter = time.Hour // without a write to a temporary file
 )
 
@@ -32,12 +33,13 @@ var (
 // changes meanwhile, and no key or link leads outside.
 type operation struct {
 	Request
-	root  *os.Root
-	began time.Time
+	root   *os.Root
+	began  time.Time
+	syncer *syncer
 }
 
 // run blocks for as long as the file system does.
-func run(r Request) Response {
+func run(r Request, s *syncer) Response {
 	began := time.Now()
 	root, err := os.OpenRoot(r.Dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
@@ -47,7 +49,7 @@ func run(r Request) Response {
 		return failed(err)
 	}
 	defer root.Close()
-	o := operation{r, root, began}
+	o := operation{r, root, began, s}
 	switch err := o.findBackup(); {
 	case errors.Is(err, errNoBackup):
 		if resp := absent(r.Dir, NoBackup); !r.MayBeEmpty || resp.Fault == NotMounted {
@@ -177,8 +179,12 @@ func (o operation) writeTemp() error {
 	if err != nil {
 		return err
 	}
+	sync := o.syncer.sync
+	if len(o.Data) >= largePiece {
+		sync = (*os.File).Sync
+	}
 	if _, err = f.WriteAt(o.Data, o.Offset); err == nil {
-		err = f.Sync()
+		err = sync(f)
 	}
 	return errors.Join(err, f.Close())
 }
@@ -215,7 +221,7 @@ func (o operation) publish() error {
 	if err != nil {
 		return err
 	}
-	return durable.SyncDirIn(o.root, folder)
+	return durable.SyncDirIn(o.root, folder, o.syncer.sync)
 }
 
 // makeFolder creates a folder and its parents, and syncs their names.
@@ -226,7 +232,7 @@ func (o operation) makeFolder(folder string) error {
 	err := o.root.MkdirAll(folder, 0o700)
 	for err == nil && folder != "." {
 		folder = path.Dir(folder)
-		err = durable.SyncDirIn(o.root, folder)
+		err = durable.SyncDirIn(o.root, folder, o.syncer.sync)
 	}
 	return err
 }
@@ -243,7 +249,7 @@ func (o operation) remove() error {
 		return err
 	}
 	folder := path.Dir(o.Key)
-	if err := durable.SyncDirIn(o.root, folder); err != nil { // a purged file must not come back
+	if err := durable.SyncDirIn(o.root, folder, o.syncer.sync); err != nil { // a purged file must not come back
 		return err
 	}
 	// A test that does not lead to a backup leaves nothing behind. Only empty folders can be removed.

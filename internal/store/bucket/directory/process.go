@@ -61,11 +61,12 @@ func receive[T Request | Response](r io.Reader, handle func(id uint64, body T, d
 
 // Serve is the main function of the child process. It runs requests concurrently, and returns without waiting for them when in ends.
 func Serve(in io.Reader, out io.Writer) error {
+	var files syncer
 	responses := newSender[Response](out)
 	err := receive(in, func(id uint64, r Request, data []byte) {
 		r.Data = data
 		go func() {
-			resp := run(r)
+			resp := run(r, &files)
 			data := resp.Data
 			resp.Data = nil
 			_ = responses.send(id, resp, data) // fails only if the node has ended, and then so does in

@@ -106,6 +106,14 @@ func TestBackupDirOfWipedServer(t *testing.T) {
 		wiped.halt()
 		wantTree(t, dir, before)
 
+		early := foundWithDirectory(t) // has started before its mount, and claimed the mount point
+		early.link.show(dir)
+		early.untilProblem("symkeep backup restore")
+		early.push("third", breakpad(3, 3000))
+		time.Sleep(time.Minute)
+		early.halt()
+		wantTree(t, dir, before)
+
 		restored, _ := m.restores(1, false)
 		restored.cfg.BackupDir = "" // a drill needs no setting, and then can't write
 		restored.boot().serves(f)
@@ -117,6 +125,8 @@ func TestBackupDirOfWipedServer(t *testing.T) {
 		restored.cfg.BackupDir = dir
 		restored.boot().must(restored.c.TakeOverBucket(t.Context()))
 		restored.untilWell()
+		m.boot() // the old disk is back, and may need any object
+		restored.untilProblem("two clusters")
 	})
 }
 
@@ -297,9 +307,9 @@ func TestBackupDirInCluster(t *testing.T) {
 		if err := os.CopyFS(local, os.DirFS(dir)); err != nil {
 			t.Fatal(err)
 		}
-		for i, wrong := range []string{local, other.cfg.BackupDir} { // an old copy, and the backup of another cluster
+		for i, wrong := range []string{local, other.cfg.BackupDir} {
 			mounts[follower].show(wrong)
-			c.untilProblem("see different directories")
+			c.untilProblem([]string{"see different directories", "the backup of another cluster"}[i])
 			blobs, untouched := len(treeOf(t, wrong)), treeOf(t, other.cfg.BackupDir)
 			for n := range 6 {
 				c.push(fmt.Sprint(i, "-", n), breakpad(uint64(10*i+n), 300))

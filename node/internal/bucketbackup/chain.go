@@ -43,6 +43,11 @@ func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 		b = s.Catalog.Bucket()
 	}
 	own := b.Chain.Newest
+	if store.URL().IsDirectory() && errors.Is(ownerErr, repo.ErrOtherOwner) && b.Writable() {
+		if err := s.checkRelated(ctx, store, own); err != nil {
+			return err
+		}
+	}
 	switch {
 	case !store.IsCurrent():
 		return repo.ErrNoBucket

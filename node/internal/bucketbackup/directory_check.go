@@ -26,8 +26,8 @@ func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
 		return nil
 	}
 	switch err := store.CheckID(ctx); {
-	case errors.Is(err, repo.ErrOtherOwner): // the leader decides whether this is a take-over
-		return s.AskLeader(ctx, testTime, func() error { return nil }, func(context.Context, string) error { return astray(store) })
+	case errors.Is(err, repo.ErrOtherOwner): // reconcileChain finds out why
+		return nil
 	case errors.Is(err, bucket.ErrNoBackup):
 		return fmt.Errorf("%w; if its disk is gone for good, run `symkeep bucket remove`, and then `symkeep bucket set %s`", err, datadir.Quote(b.URL))
 	case err != nil && !errors.Is(err, repo.ErrNoOwner):
@@ -36,7 +36,7 @@ func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
 	traits, err := store.ProbeWith(ctx, func(key string) { s.compareWithLeader(ctx, store, key) })
 	s.Link.Note(repo.Probe, explainTimeout(err)) // a full or read-only directory still serves cold files
 	if store.Astray.Load() {
-		return astray(store)
+		return repo.OtherDirectory(store.URL())
 	}
 	if traits.SameDisk && !b.SameDisk {
 		_, err := s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, SameDisk: new(true)})
@@ -45,10 +45,14 @@ func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
 	return nil
 }
 
-// astray stops this node from writing to its directory, and returns the reason.
-func astray(store *repo.Store) error {
-	store.Astray.Store(true)
-	return repo.OtherDirectory(store.URL().String(), "the leader")
+// checkRelated returns an error if a directory with another owner has never been this cluster's. That is a wrong mount rather than a
+// take-over, so this cluster must neither object there nor stop its backups.
+func (s *Service) checkRelated(ctx context.Context, store *repo.Store, own catalog.ChainLink) error {
+	related, err := repo.HasTraceOf(ctx, store.Bucket, own)
+	if err == nil && !related {
+		return s.errOtherBackup(store.URL())
+	}
+	return err
 }
 
 // adviseOnSetting adds the other way to resolve a difference between this node's directory and the cluster's.
@@ -84,7 +88,7 @@ func (s *Service) checkSameDirectory(ctx context.Context, store *repo.Store, t p
 	}
 	if t.Witness == "" {
 		if current, err := s.Link.Current(); err == nil && current.Astray.Load() {
-			return astray(current)
+			return repo.OtherDirectory(current.URL())
 		}
 		return nil
 	}

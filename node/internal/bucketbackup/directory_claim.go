@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/bucket"
+	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/datadir"
@@ -117,8 +118,5 @@ func (s *Service) checkDirectoryUnowned(ctx context.Context) error {
 
 // errOtherBackup tells a server that has lost its data how to get it back.
 func (s *Service) errOtherBackup(dir bucket.URL) error {
-	restore := datadir.Command(s.Blobs.Dir(), "backup restore "+datadir.Quote(dir.String()))
-	return fmt.Errorf("%s contains the backup of another cluster, and is left untouched. If this server has lost its data, stop it, "+
-		"move everything out of its data directory, and run `%s`; then start it, and run `symkeep bucket take-over --yes`. "+
-		"Otherwise, choose an empty directory", dir, restore)
+	return repo.OtherBackup(dir.String(), datadir.Command(s.Blobs.Dir(), "backup restore "+datadir.Quote(dir.String())))
 }

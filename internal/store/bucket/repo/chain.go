@@ -139,6 +139,22 @@ func Predecessor(ctx context.Context, b *bucket.Bucket, l catalog.ChainLink) (ca
 	return catalog.ChainLink{Key: l.Previous}, nil
 }
 
+// HasTraceOf reports whether a bucket has a link, or at least its catalog. If not, the link's cluster has probably never written to it.
+func HasTraceOf(ctx context.Context, b *bucket.Bucket, l catalog.ChainLink) (bool, error) {
+	if l.Number == 0 {
+		return false, nil
+	}
+	found, err := readOldLink(ctx, b, l.Number)
+	if err != nil || found.Is(l) {
+		return err == nil, err
+	}
+	_, err = b.Stat(ctx, l.Key)
+	if errors.Is(err, bucket.ErrMissing) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // Publish makes a link the end of the chain. The catalog must have the link already, so that any leader can repeat this.
 func (s *Store) Publish(ctx context.Context, l catalog.ChainLink) error {
 	if err := writeRecord(ctx, s.Bucket, linkKey(l.Number), l); err != nil {

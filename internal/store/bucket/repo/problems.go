@@ -40,7 +40,15 @@ func Expiring(rule string) error {
 		"the nodes: change the lifecycle rules to expire only old object versions", rule)}
 }
 
-// OtherDirectory returns the error for a node that sees other files in a directory than a peer does. It wraps bucket.ErrRefused.
-func OtherDirectory(dir, peer string) error {
-	return problem{bucket.ErrRefused, fmt.Sprintf("this node and %s see different directories at %s: mount the same storage there on every node", peer, dir)}
+// OtherDirectory returns the error for a node that sees other files in a directory than the leader. It wraps bucket.ErrRefused.
+func OtherDirectory(dir bucket.URL) error {
+	return problem{bucket.ErrRefused, fmt.Sprintf("this node and the leader see different directories at %s: mount the same storage there on every node", dir)}
+}
+
+// OtherBackup returns the error for a directory with the backup of an unrelated cluster. restore is the command that would restore it on
+// this node. The error wraps bucket.ErrRefused.
+func OtherBackup(dir, restore string) error {
+	return problem{bucket.ErrRefused, fmt.Sprintf("%s contains the backup of another cluster, and is left untouched. If this server has lost its data, "+
+		"stop it, move everything out of its data directory, and run `%s`; then start it, and run `symkeep bucket take-over --yes`. "+
+		"Otherwise, check the mount, or choose an empty directory", dir, restore)}
 }

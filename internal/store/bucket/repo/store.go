@@ -139,7 +139,7 @@ func (s *Store) CheckOwner(ctx context.Context) error {
 	case !state.Writable():
 		return ErrNotBackingUp
 	case s.Astray.Load():
-		return OtherDirectory(s.url, "the leader")
+		return OtherDirectory(s.URL())
 	}
 	return s.ownerCheck.run(ctx, s.checkOwnerAndHead)
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"crypto/tls"
+	"debug/pe"
 	"errors"
 	"fmt"
 	"io"
@@ -300,12 +301,22 @@ func (w *wine) buildNode(t *testing.T, name string) {
 // patchUDP lets a Go binary open UDP sockets under Wine.
 func (w *wine) patchUDP(t *testing.T, name string) {
 	program, err := os.ReadFile(filepath.Join(w.dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, err := pe.NewFile(bytes.NewReader(program))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := file.Section(".text") // tables may contain the same bytes by chance
+	code := program[text.Offset:][:text.Size]
 	// Wine refuses SIO_UDP_NETRESET, which Go sends to every UDP socket. Send SIO_UDP_CONNRESET twice instead.
 	netReset, connReset := []byte("\xbb\x0f\x00\x00\x98"), []byte("\xbb\x0c\x00\x00\x98") // MOVL $code, BX
-	if n := bytes.Count(program, netReset); n != 1 {
-		t.Fatalf("SIO_UDP_NETRESET occurs %d times, want 1: %v", n, err)
+	if n := bytes.Count(code, netReset); n != 1 {
+		t.Fatalf("SIO_UDP_NETRESET occurs %d times, want 1", n)
 	}
-	w.write(t, name, bytes.Replace(program, netReset, connReset, 1))
+	copy(code[bytes.Index(code, netReset):], connReset)
+	w.write(t, name, program)
 }
 
 // changeCase pushes a name in two spellings, which are one directory on Windows.

@@ -142,12 +142,15 @@ func crashInVendorLibrary(u *adviceUser) {
 
 func addSuggestedUpstream(u *adviceUser) {
 	core := u.crashInLibc("upstream-user")
-	page, _ := u.crashPage(core)
+	const onPage = "add the public server `debian`"
+	if page, _ := u.crashPage(core); !strings.Contains(page, onPage) {
+		u.Errorf("the page does not suggest the upstream:\n%s", page)
+	}
 	standIn := serveUpstream(u.T, http.NotFoundHandler())
-	added := u.run(0, u.suggestion(page, "upstream add debian")+" "+standIn)
+	added := u.run(0, u.suggestion(u.run(1, "find "+core), "upstream add debian")+" "+standIn)
 	_, next, _ := strings.Cut(added, "next: symkeep ")
 	u.run(0, next)
-	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "upstream add debian") {
+	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, onPage) {
 		u.Errorf("with the upstream, the banner is red (%t) or the advice remains:\n%s", isRed, page)
 	}
 }

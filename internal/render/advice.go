@@ -11,6 +11,7 @@ import (
 type Advice struct {
 	terminal string // names a command or a flag; each %s is an argument, such as an ID
 	page     string // names a field or a button; ${1} is the first argument
+	keyword  string // the start of terminal in lower case, which rules out most messages faster than pattern
 	pattern  func() *regexp.Regexp
 }
 
@@ -25,7 +26,8 @@ func newAdvice(terminal, page string) Advice {
 		expression := arguments.Replace(regexp.QuoteMeta(terminal))
 		return regexp.MustCompile("(?i)" + expression) // the advice may start a sentence
 	})
-	a := Advice{terminal, page, pattern}
+	keyword, _, _ := strings.Cut(strings.ToLower(terminal), "%s")
+	a := Advice{terminal, page, keyword, pattern}
 	allAdvice = append(allAdvice, a)
 	return a
 }
@@ -87,11 +89,11 @@ func (a Advice) Text(args ...string) string {
 // ForPage returns a message with the page form of each Advice in it, and without the words that name the kind of an error.
 func ForPage(message string) string {
 	message = ErrorText(message)
-	if !strings.Contains(message, "symkeep ") && !strings.Contains(message, "--") {
-		return message
-	}
+	lower := strings.ToLower(message)
 	for _, a := range allAdvice {
-		message = a.pattern().ReplaceAllStringFunc(message, a.pageForm)
+		if strings.Contains(lower, a.keyword) {
+			message = a.pattern().ReplaceAllStringFunc(message, a.pageForm)
+		}
 	}
 	return message
 }

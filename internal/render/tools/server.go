@@ -99,13 +99,13 @@ func (s Server) xcode() Guide {
 	const write = "defaults write com.apple.DebugSymbols "
 	return Guide{ID: "xcode", Program: "Xcode and lldb on macOS", Where: "Install symkeep, run these commands in Terminal, and restart Xcode. It then downloads dSYMs and source files by UUID.",
 		Settings: []string{"script=$(symkeep dsym-for-uuid --install --server " + shellWord(s.storeURL()) + ") && " + write + `DBGShellCommands "$script"` + "\n" + write + "DBGSpotlightPaths -array"},
-		Note:     "The second command keeps Spotlight's search for local dSYMs enabled. If you have run symkeep login, you can omit --server. Xcode itself has not been tested."}
+		Note:     "The second command keeps Spotlight's search for local dSYMs enabled. If you have run `symkeep login`, you can omit --server. Xcode itself has not been tested."}
 }
 
 func (s Server) lldb() Guide {
 	return Guide{ID: "lldb", Program: "lldb on Linux", Where: "Enter the first line in lldb 19 or later, before you open the program. It requires an lldb that was built with curl, such as Debian's. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"},
-		Note:     "For a core dump from another machine, use symkeep fetch instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
+		Note:     "For a core dump from another machine, use `symkeep fetch` instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
 
 // lldbSource returns a command for lldb that downloads a source file, and maps its directory to the copy.

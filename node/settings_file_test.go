@@ -295,14 +295,22 @@ func TestSettingsFileTrustRules(t *testing.T) {
 		file := strings.Replace(shown, "label: twice", "label: first", 1)
 		n.mustApply(file)
 		n.mustApply("trust: []")
+		time.Sleep(time.Millisecond)
 		n.mustApply(file) // in the same second as the removal
-		n.stay()
-		n.halt()
-		n.start()
-		awaitHealthy(t, n)
-		rules, err := n.c.JobRules(t.Context())
-		if err != nil || len(rules.Rules) != 2 || rules.Rules[0].Wildcards || rules.Rules[1].Wildcards {
-			t.Errorf("after a restart, the rules are %+v, %v, want both, without wildcards", rules, err)
+		complete := n.auditText()
+		afterCrash := complete[:strings.LastIndex(strings.TrimSpace(complete), "\n")+1]
+		for _, log := range []string{complete, afterCrash} {
+			n.stay()
+			n.halt()
+			if err := os.WriteFile(filepath.Join(n.cfg.DataDir, "audit.log"), []byte(log), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			n.start()
+			awaitHealthy(t, n)
+			rules, err := n.c.JobRules(t.Context())
+			if err != nil || len(rules.Rules) != 2 || rules.Rules[0].Wildcards || rules.Rules[1].Wildcards {
+				t.Fatalf("after a restart with the audit log\n%s\nthe rules are %+v, %v, want both, without wildcards", log, rules, err)
+			}
 		}
 	})
 }

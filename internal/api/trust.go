@@ -42,7 +42,7 @@ type JobRule struct {
 func NewJobRule(id string, r catalog.JobRule) JobRule {
 	return JobRule{
 		ID: id, Issuer: r.Issuer, Audience: r.Audience, Claims: r.Claims, Role: r.Role, Products: r.Products, NoSources: r.NoSources,
-		Label: r.Label, Creator: r.Creator, Created: r.Created, Wildcards: r.Wildcards, KeysURL: r.KeysURL,
+		Label: r.Label, Creator: r.Creator, Created: r.Created.Truncate(time.Second), Wildcards: r.Wildcards, KeysURL: r.KeysURL,
 		PersonalTokenMillis: r.PersonalTokenMillis,
 	}
 }

@@ -99,8 +99,9 @@ func NewJobRule(ctx context.Context, req api.JobRule) (catalog.JobRule, error) {
 	rule := catalog.JobRule{
 		Issuer: req.Issuer, Audience: req.Audience, Claims: oidc.RequireVerified(req.Claims),
 		Grant: catalog.Grant{Role: req.Role, Products: slices.Compact(req.Products), NoSources: req.NoSources},
-		Label: req.Label, Creator: access.CallerOf(ctx).Origin.String(), Created: fault.Now().UTC().Truncate(time.Second),
+		Label: req.Label, Creator: access.CallerOf(ctx).Origin.String(),
 		Wildcards: oidc.HasWildcard(req.Claims), KeysURL: req.KeysURL, PersonalTokenMillis: req.PersonalTokenMillis,
+		Created: fault.Now().UTC(), // not rounded, because removeRulesAgain compares it with the time of an earlier removal
 	}
 	return rule, oidc.CheckRule(rule)
 }

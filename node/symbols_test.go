@@ -9,9 +9,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/childtest"
 )
 
 // symbolicates checks the answer of a node for the offset of main in the module of a Breakpad file.
@@ -67,6 +70,7 @@ func testSymbolicate(t *testing.T, nodes []*testNode) {
 	clients.Wait()
 	wantIndexes(t, nodes, 1, 2, 0)
 
+	time.Sleep(time.Second) // virtual time advances only after the shared child has exited
 	for _, n := range nodes {
 		n.setMood("exit")
 	}
@@ -82,6 +86,34 @@ func testSymbolicate(t *testing.T, nodes []*testNode) {
 		t.Fatal(err)
 	}
 	nodes[0].symbolicates(f, noSymbols)
+}
+
+// TestSmallFilesShareChild indexes many small files at once. One of them kills each child that reads it.
+func TestSmallFilesShareChild(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		const count, fatal = 24, 7
+		nodes := startCluster(t, 1)
+		n := nodes[0]
+		var files []content
+		for i := range count {
+			files = append(files, breakpad(uint64(1+i), 100))
+		}
+		n.push("small", files...)
+		n.setMood("die on " + files[fatal].digest().String())
+		var clients sync.WaitGroup
+		for i, f := range files {
+			want := inMain
+			if i == fatal {
+				want = f.path + " cannot be indexed: the indexing process died"
+			}
+			clients.Go(func() { n.symbolicates(f, want) })
+		}
+		clients.Wait()
+		wantIndexes(t, nodes, count-1, 0, 1)
+		if starts := childtest.Starts(n.mood); starts > count/2 { // usually 3, but on a busy machine a child may exit between two jobs
+			t.Errorf("%d child processes indexed %d files", starts, count)
+		}
+	})
 }
 
 // testSymbolicateForeign also damages the index on the node that builds it, before the other nodes copy it.

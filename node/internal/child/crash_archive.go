@@ -87,50 +87,24 @@ func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.Cras
 
 // A crashSession lets one child read many files, because starting a child takes longer than reading ten dumps.
 type crashSession struct {
-	runner   Runner
-	requests chan requestLine   // nil if no child runs
-	answers  chan dumps.Content // closed when the child has ended
-	cancel   context.CancelFunc
+	runner  Runner
+	session *session // nil before the first file
 }
 
 // read is Runner.readCrash.
 func (s *crashSession) read(ctx context.Context, c crashRequest) (dumps.Content, error) {
-	if s.requests == nil {
-		s.start(ctx)
+	if !s.session.isRunning() {
+		s.close()
+		s.session = s.runner.forUploads().startSession(ctx, job{timeout: keysTime, maxAnswer: answerBase + api.MaxCrashBody})
 	}
-	s.requests <- requestLine{Crash: &c}
-	if content, ok := <-s.answers; ok {
-		return content, nil
+	if content := s.session.ask(ctx, requestLine{Crash: &c}).Content; content != nil {
+		return *content, nil
 	}
 	s.close()
-	return s.runner.readCrash(ctx, c) // the earlier files may have used up the limits of the child
+	return s.runner.readCrash(ctx, c)
 }
 
-func (s *crashSession) start(ctx context.Context) {
-	ctx, s.cancel = context.WithCancel(ctx)
-	s.requests, s.answers = make(chan requestLine, 1), make(chan dumps.Content)
-	r, answers := s.runner, s.answers
-	r = r.forUploads()
-	j := job{more: s.requests, timeout: keysTime, maxAnswer: answerBase + api.MaxCrashBody, receive: func(l answerLine) error {
-		if l.Content != nil {
-			answers <- *l.Content
-		}
-		return nil
-	}}
-	go func() {
-		defer close(answers)
-		_, _ = r.run(ctx, j) // read repeats the file, and then gets the error
-	}()
-}
-
-func (s *crashSession) close() {
-	if s.requests != nil {
-		s.cancel()
-		for range s.answers { // until the child has ended
-		}
-		s.requests = nil
-	}
-}
+func (s *crashSession) close() { s.session.close() }
 
 // answerCrashes answers each request of a crashSession with a line, and a request with End with the last line.
 func answerCrashes(l requestLine, r request, a *answer) (lastAnswer, error) {

@@ -94,22 +94,31 @@ func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 	return nil
 }
 
-// answerIndex runs an Index in the child.
-func answerIndex(ctx context.Context, x Index, r request) (lastAnswer, error) {
+// answerIndex runs one Index in the child, or all those of an Indexer.
+func answerIndex(ctx context.Context, first requestLine, r request, a *answer) (lastAnswer, error) {
 	runtime.GOMAXPROCS(1) // otherwise the garbage collector takes the processors that the node has kept free for debuggers
 	priority.Lower()
+	if !first.End {
+		return answerIndexes(ctx, *first.Index, r, a)
+	}
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
+	result, err := first.Index.answer(ctx)
+	return lastAnswer{Index: result}, err
+}
+
+// answer runs the job until ctx ends. After an error, the child must exit.
+func (x Index) answer(ctx context.Context) (*indexAnswer, error) {
 	done := make(chan error, 1)
 	go func() { done <- x.run() }() // ends with the process, because the readers cannot be cancelled
 	select {
 	case <-ctx.Done():
-		return lastAnswer{}, ctx.Err()
+		return nil, ctx.Err()
 	case err := <-done:
 		if refusal, ok := errors.AsType[*IndexRefusal](err); ok {
-			return lastAnswer{Index: &indexAnswer{Refusal: refusal}}, nil
+			return &indexAnswer{Refusal: refusal}, nil
 		}
-		return lastAnswer{Index: &indexAnswer{}}, err
+		return &indexAnswer{}, err
 	}
 }
 
@@ -148,7 +157,7 @@ func (x Index) write(in build.Input) error {
 		return err
 	}
 	defer out.Close()
-	w := bufio.NewWriterSize(out, 1<<20)
+	w := bufio.NewWriterSize(out, int(min(x.bytes(), 1<<20)))
 	if err := build.Index(in, w); err != nil {
 		return err
 	}

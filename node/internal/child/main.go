@@ -45,7 +45,7 @@ func runJob(ctx context.Context, r request, a *answer) (lastAnswer, error) {
 	case first.Fetched != nil:
 		return answerFetched(ctx, *first.Fetched, r)
 	case first.Index != nil:
-		return answerIndex(ctx, *first.Index, r)
+		return answerIndex(ctx, first, r, a)
 	case first.Embedded != nil:
 		return answerEmbedded(ctx, *first.Embedded, r, a)
 	default:

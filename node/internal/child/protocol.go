@@ -26,7 +26,7 @@ type requestLine struct {
 
 	Fetched *Fetched `json:"fetched,omitempty"` // in the only line of a request to pack the answer of an upstream
 
-	Index *Index `json:"index,omitempty"` // in the only line of a request to build an index
+	Index *Index `json:"index,omitempty"` // in the only line of a request to build an index, with End, or in each line of an Indexer
 
 	Embedded *embeddedRequest `json:"embedded,omitempty"` // in the first line of a request to search a file for source code
 	Block    []byte           `json:"block,omitempty"`    // in the lines that follow it, in response to answerLine.Block
@@ -39,6 +39,7 @@ type answerLine struct {
 	File    *catalog.FileReport `json:"file,omitempty"`
 	Result  *Result             `json:"keep,omitempty"`
 	Content *dumps.Content      `json:"content,omitempty"` // of one file of a crashSession
+	Index   *indexAnswer        `json:"index,omitempty"`   // of one job of an Indexer
 	Block   *int64              `json:"block,omitempty"`   // the number of a block that the child needs
 	Done    *lastAnswer         `json:"done,omitempty"`    // the last line
 }

@@ -2,11 +2,13 @@
 package childtest
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -21,7 +23,7 @@ func Main(m *testing.M, childMain func(context.Context, io.Reader, io.Writer) er
 		if done, status := misbehave(os.Args[2]); done {
 			return status
 		}
-		if err := childMain(context.Background(), os.Stdin, os.Stdout); err != nil {
+		if err := childMain(context.Background(), input(os.Args[2]), os.Stdout); err != nil {
 			return 1
 		}
 		return 0
@@ -39,6 +41,35 @@ func Command(t *testing.T, file string) []string {
 		t.Fatal(err)
 	}
 	return []string{exe, childArg, file}
+}
+
+// input returns the request for the child. With the behavior "die on TEXT", the child exits when it reads TEXT, and Starts counts it.
+func input(file string) io.Reader {
+	behaviour, _ := os.ReadFile(file)
+	text, ok := bytes.CutPrefix(behaviour, []byte("die on "))
+	if !ok {
+		return os.Stdin
+	}
+	if err := os.WriteFile(fmt.Sprint(file, ".started.", os.Getpid()), nil, 0o600); err != nil {
+		os.Exit(1)
+	}
+	return fatalInput(text)
+}
+
+// Starts returns how many children have started with the behavior "die on TEXT" in a file.
+func Starts(file string) int {
+	started, _ := filepath.Glob(file + ".started.*")
+	return len(started)
+}
+
+type fatalInput []byte
+
+func (text fatalInput) Read(p []byte) (int, error) {
+	n, err := os.Stdin.Read(p)
+	if bytes.Contains(p[:n], text) {
+		os.Exit(1)
+	}
+	return n, err
 }
 
 // misbehave does what the content of the file says. It returns false if the child should run its job.

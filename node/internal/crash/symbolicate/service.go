@@ -82,7 +82,9 @@ type Service struct {
 	cache   *cache
 	metrics metrics
 
-	builds, smallBuild chan struct{} // one element for each child process
+	builds, smallBuild chan struct{}       // one element for each child process
+	tinyBuilds         chan struct{}       // one element for each job that uses or waits for the indexer
+	indexer            chan *child.Indexer // contains the shared child while no job uses it
 
 	base  context.Context // of all flights; ends with Run
 	stop  context.CancelFunc
@@ -102,8 +104,10 @@ func New(cfg Config) (*Service, error) {
 	s := &Service{
 		cfg: cfg, quiet: quietlog.Omit(cfg.Logger), cache: c, metrics: newMetrics(c),
 		builds: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), smallBuild: make(chan struct{}, 1),
+		tinyBuilds: make(chan struct{}, maxTinyBuilds), indexer: make(chan *child.Indexer, 1),
 		flights: map[flightID]*flight{}, failures: map[name]failure{},
 	}
+	s.indexer <- cfg.Child.NewIndexer()
 	s.base, s.stop = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -115,6 +119,7 @@ func (s *Service) Run(ctx context.Context) error {
 	s.stop()
 	s.mu.Unlock()
 	s.tasks.Wait()
+	(<-s.indexer).Close()
 	s.cache.closeOldest(0)
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,10 +22,11 @@ import (
 	"symkeep/ops"
 )
 
-// A batch groups the crashes in the files of one run. It has at most two of them in memory.
+// A batch groups the crashes in the files of one run. Its window limits how many of them are in memory.
 type batch struct {
 	*options
-	groups     signature.Groups
+	groups     signature.Groups // changed only by the steps of window
+	window     window
 	alone      bool             // the only argument is a file
 	incomplete bool             // a crash lacks symbols
 	unmatched  map[string]error // for each --module, nil if a crash has the module
@@ -46,6 +46,9 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 		return err
 	}
 	b := &batch{options: o, alone: single, mayBeSingle: single && !o.group, unmatched: map[string]error{}}
+	ctx, cancel := context.WithCancel(ctx)
+	defer b.window.wait()
+	defer cancel()
 	err = b.read(ctx, files)
 	all := b.groups.Result()
 	switch unread := slices.Concat(all.Failed, all.Skipped); {
@@ -55,7 +58,8 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 		b.first.Notes = append(dumps.NoteLongTexts(all.Skipped), b.first.Notes[:min(len(b.first.Notes), api.MaxCrashNotes-1)]...)
 		return o.runSingle(ctx, *b.first)
 	case b.first != nil:
-		err = b.add(ctx, b.firstName, *b.first)
+		err = b.add(ctx, b.firstName, *b.first, 0)
+		err = cmp.Or(err, b.window.finish())
 	case all.Crashes+len(unread) == 0:
 		return errors.New("no files found, expected dumps or crash reports")
 	case single && all.Crashes == 0 && len(unread) == 1:
@@ -75,32 +79,36 @@ func (b *batch) read(ctx context.Context, files []inputs.File) error {
 	defer dir.Close()
 	for _, f := range files {
 		if err := inputs.Unpack(ctx, dir, f, func(f inputs.File) error { return b.visit(ctx, f) }); err != nil {
-			return err
+			return cmp.Or(b.window.finish(), err)
 		}
 		b.filesDone.Add(1)
 	}
-	return nil
+	return b.window.finish()
 }
 
 func (b *batch) visit(ctx context.Context, f inputs.File) error {
+	name := f.Name
 	crash, err := b.readCrash(f)
 	switch isOther := errors.Is(err, texts.ErrNoFrames) || errors.Is(err, dumps.ErrLongText); {
 	case isOther && !f.Named && !dumps.HasCrashName(f.Name):
-		b.groups.Skip(f.Name, err.Error())
+		b.window.then(func() { b.groups.Skip(name, err.Error()) })
 		return nil
 	case err != nil:
-		b.groups.Fail(f.Name, err.Error())
+		b.window.then(func() { b.groups.Fail(name, err.Error()) })
 		return nil
 	case b.mayBeSingle:
 		b.first, b.firstName, b.mayBeSingle = &crash, f.Name, false
 		return nil
 	case b.first != nil:
-		err, b.first = b.add(ctx, b.firstName, *b.first), nil
+		err, b.first = b.add(ctx, b.firstName, *b.first, 0), nil
 	}
 	if err != nil {
 		return err
 	}
-	return b.add(ctx, f.Name, crash)
+	if isDump(crash) {
+		return b.add(ctx, name, crash, 0)
+	}
+	return b.add(ctx, name, crash, int(f.Size))
 }
 
 func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
@@ -126,30 +134,46 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 	return crash, nil
 }
 
-// add asks for the stacks of the crashes in a file. It fails only if other crashes would fail too.
-func (b *batch) add(ctx context.Context, name string, crash api.Crash) error {
+// add asks for the stacks of the crashes in a file. textBytes is the size of the text that their strings keep in memory. It fails only
+// if other crashes would fail too.
+func (b *batch) add(ctx context.Context, name string, crash api.Crash, textBytes int) error {
 	for _, choice := range b.modules {
 		err := crash.NameModules([]string{choice})
 		if _, tried := b.unmatched[choice]; err == nil || !tried {
 			b.unmatched[choice] = err
 		}
 	}
+	textBytes /= max(1, len(crash.Parts))
 	for name, crash := range crash.Split(name) {
-		if err := b.addOne(ctx, name, crash); err != nil {
+		if err := b.addOne(ctx, name, crash, textBytes); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b *batch) addOne(ctx context.Context, name string, crash api.Crash) error {
+func (b *batch) addOne(ctx context.Context, name string, crash api.Crash, textBytes int) error {
 	if crash.StackBytes() > 1<<20 { // otherwise garbage grows to the size of the window of a decoder, which may be 128 MiB
 		runtime.GC()
 	}
-	stacks, err := b.crashingStack(ctx, signature.OnlyCause(crash))
-	switch e, _ := errors.AsType[*api.Error](err); {
-	case e != nil && slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusInternalServerError}, e.Status):
-		b.groups.Fail(name, e.Message)
+	crash = signature.OnlyCause(crash)
+	var stacks *api.Stacks
+	var onlyTop bool
+	var err error
+	send := func() { stacks, onlyTop, err = b.crashingStack(ctx, crash) }
+	return b.window.add(crash.MemoryBytes()+textBytes, send, func() error {
+		if onlyTop && !b.groups.Has(stacks.Signature) { // the example of a group needs the whole stack
+			stacks, err = b.stacks(ctx, crash)
+		}
+		return b.record(name, stacks, err)
+	})
+}
+
+// record adds the response for a crash to the groups.
+func (b *batch) record(name string, stacks *api.Stacks, err error) error {
+	switch rejection := rejectionOf(err); {
+	case rejection != nil:
+		b.groups.Fail(name, rejection.Message)
 		return nil
 	case err != nil:
 		return err
@@ -162,18 +186,24 @@ func (b *batch) addOne(ctx context.Context, name string, crash api.Crash) error 
 	return nil
 }
 
-// crashingStack first sends only the top of a very large stack, because that is enough to recognize a known stack overflow.
-func (b *batch) crashingStack(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
+// crashingStack first sends only the top of a very large stack, because that is enough to recognize a stack overflow. onlyTop says
+// that it has recognized one, and has not sent the rest.
+func (o *options) crashingStack(ctx context.Context, crash api.Crash) (stacks *api.Stacks, onlyTop bool, err error) {
 	const top = 32 << 10 // bytes, as in a minidump of Breakpad
 	if len(crash.Threads) == 1 && crash.StackBytes() > 4*top {
 		short, t := crash, crash.Threads[0]
 		t.Stack, t.Interrupted, t.Cut = t.Stack[:min(len(t.Stack), top)], t.Interrupted[:min(len(t.Interrupted), top)], true
 		short.Threads, short.Modules = []api.CrashThread{t}, slices.Clone(crash.Modules)
-		if s, err := b.stacks(ctx, short); err != nil || s.Signature.Overflow && s.Signature.Guess == "" && b.groups.Has(s.Signature) {
-			return s, err
+		stacks, err = o.stacks(ctx, short)
+		if err != nil {
+			return nil, false, err
+		}
+		if stacks.Signature.Overflow && stacks.Signature.Guess == "" {
+			return stacks, true, nil
 		}
 	}
-	return b.stacks(ctx, crash)
+	stacks, err = o.stacks(ctx, crash)
+	return stacks, false, err
 }
 
 // write prints the groups. The error has the exit status.

@@ -5,8 +5,12 @@ package symbolicate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +70,7 @@ func Command(env ops.Env) *cobra.Command {
 				return err
 			}
 			defer o.sysroot.Close()
-			defer o.disconnect()
+			defer o.useClient(nil)
 			return o.runArguments(cmd.Context(), args)
 		},
 	}
@@ -107,7 +111,17 @@ type options struct {
 	rules                 signature.Rules
 	context               int
 
-	client *api.Client // has given the last answer, so many crashes use one connection
+	// The requests of a batch run concurrently.
+	client     atomic.Pointer[api.Client] // has given the last answer, so later crashes reuse its connections
+	sysrootMu  sync.Mutex                 // see withSysroot
+	noticeMu   sync.Mutex
+	lastNotice waitNotice
+}
+
+// A waitNotice says why the node could not answer an attempt.
+type waitNotice struct {
+	reason  string
+	attempt int
 }
 
 // runSingle prints the stacks of a crash. The error has the exit status if symbols are missing.
@@ -148,21 +162,34 @@ func (o *options) exit(complete bool, behind string) error {
 func (o *options) waitFor(ctx context.Context, crash api.Crash) (*api.Stacks, error) {
 	stacks, err := o.ask(ctx, crash)
 	for n := 1; err == nil && stacks.Pending && n < maxRequests; n++ {
-		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", render.CleanLine(stacks.Behind))
+		o.printNotice(waitNotice{stacks.Behind, n})
 		stacks, err = o.ask(ctx, crash)
 	}
 	return stacks, err
 }
 
+// printNotice prints one line for all the requests that wait for the same index.
+func (o *options) printNotice(n waitNotice) {
+	o.noticeMu.Lock()
+	defer o.noticeMu.Unlock()
+	if n != o.lastNotice {
+		o.lastNotice = n
+		fmt.Fprintf(o.env.Stderr, "waiting for the node: %s\n", render.CleanLine(n.reason))
+	}
+}
+
 // ask returns the first answer that is up to date, or else the first answer.
 func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, err error) {
-	if o.client != nil {
+	if c := o.client.Load(); c != nil {
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
-		if stacks, err := o.client.Symbolicate(limited, crash); err == nil && isEnough(stacks) {
+		switch stacks, err := c.Symbolicate(limited, crash); {
+		case err == nil && isEnough(stacks):
 			return &stacks, nil
+		case rejectionOf(err) != nil:
+			return nil, err
 		}
-		o.disconnect()
+		o.useClient(nil)
 	}
 	err = o.servers.Try(ctx, answerTimeout, func(ctx context.Context, c *api.Client) (bool, error) {
 		stacks, err := c.Symbolicate(ctx, crash)
@@ -171,7 +198,7 @@ func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, e
 		}
 		enough := isEnough(stacks)
 		if enough {
-			o.client = c
+			o.useClient(c)
 		}
 		if best == nil || enough {
 			best = &stacks
@@ -184,11 +211,20 @@ func (o *options) ask(ctx context.Context, crash api.Crash) (best *api.Stacks, e
 	return nil, err
 }
 
-func (o *options) disconnect() {
-	if o.client != nil {
-		o.client.Close()
-		o.client = nil
+// useClient makes c, which may be nil, the client for later requests. It closes the idle connections of the previous one.
+func (o *options) useClient(c *api.Client) {
+	if previous := o.client.Swap(c); previous != nil {
+		previous.Close()
 	}
+}
+
+// rejectionOf returns the response with which a node has rejected one crash, or nil if err would affect other crashes too.
+func rejectionOf(err error) *api.Error {
+	e, ok := errors.AsType[*api.Error](err)
+	if ok && slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusInternalServerError}, e.Status) {
+		return e
+	}
+	return nil
 }
 
 // isEnough reports whether another node would have no better answer.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -27,12 +28,18 @@ import (
 )
 
 const (
-	keepWorkers   = 4
 	keepAttempts  = 3 // rounds over the servers, for one blob
 	keepPause     = time.Second
-	keepVain      = 60 // pauses for blobs that running servers do not have; then such a blob gets one round
+	keepVain      = 60 * largeSlots // pauses for blobs that running servers do not have, times their slots; then such a blob gets one round
 	progressEvery = 10 * time.Second
 	slowDiskRate  = 20 << 20 // bytes per second
+)
+
+// A small blob costs mostly a round trip, so many are copied at once. Large ones would only compete for the disks and the network.
+const (
+	keepSlots  = 64        // an api.Client keeps this many connections open
+	largeSlots = 16        // the most that one blob occupies
+	slotBytes  = 512 << 10 // of a packed blob
 )
 
 // A keeper compares the blobs of a backup with a directory. With clients it brings
@@ -45,7 +52,7 @@ type keeper struct {
 	bucket  *fallback // where else a missing blob may be; only without clients, and may be nil
 
 	gave atomic.Int64 // position of the server that gave the last blob
-	vain atomic.Int64 // pauses for blobs that running servers do not have
+	vain atomic.Int64 // see keepVain
 
 	mu   sync.Mutex
 	out  *result
@@ -54,17 +61,39 @@ type keeper struct {
 
 // all looks after every blob that a backup file needs.
 func (k *keeper) all(ctx context.Context, file string) error {
+	return k.allOf(ctx, func(visit func(backupfile.Blob) error) error {
+		_, err := eachBlob(file, visit)
+		return err
+	})
+}
+
+// allOf looks after the blobs that each visits, several at a time.
+func (k *keeper) allOf(ctx context.Context, each func(visit func(backupfile.Blob) error) error) error {
 	k.told = k.env.Now()
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(keepWorkers)
-	_, err := eachBlob(file, func(b backupfile.Blob) error {
-		g.Go(func() error { return k.one(gctx, b) })
-		return gctx.Err()
+	free := semaphore.NewWeighted(keepSlots)
+	err := each(func(b backupfile.Blob) error {
+		if err := free.Acquire(gctx, k.slots(b)); err != nil {
+			return err
+		}
+		g.Go(func() error {
+			defer free.Release(k.slots(b))
+			return k.one(gctx, b)
+		})
+		return nil
 	})
 	if gerr := g.Wait(); gerr != nil {
 		return gerr
 	}
 	return err
+}
+
+// slots returns how many of keepSlots a blob occupies.
+func (k *keeper) slots(b backupfile.Blob) int64 {
+	if len(k.clients) == 0 { // a verification is limited by the disk
+		return largeSlots
+	}
+	return min(1+b.Packed.Size/slotBytes, largeSlots)
 }
 
 func (k *keeper) path(d catalog.Digest) string {
@@ -166,7 +195,7 @@ func (k *keeper) bring(ctx context.Context, b backupfile.Blob) (size int64, err 
 				answers++
 			}
 		}
-		if !worth || answers > 0 && k.vain.Add(1) > keepVain {
+		if !worth || answers > 0 && k.vain.Add(k.slots(b)) > keepVain {
 			break
 		}
 	}

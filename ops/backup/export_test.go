@@ -47,6 +47,20 @@ func Keep(ctx context.Context, dir string, clients []*api.Client, d catalog.Dige
 	return out.Fetched, out.Gone, out.Missing, err
 }
 
+// KeepAll brings blobs to a folder as a save does, and returns how many were brought.
+func KeepAll(ctx context.Context, dir string, c *api.Client, blobs []backupfile.Blob) (fetched int64, err error) {
+	k := &keeper{clients: []*api.Client{c}, dir: dir, env: ops.Env{Stderr: io.Discard, Now: time.Now}, out: &result{}}
+	err = k.allOf(ctx, func(visit func(backupfile.Blob) error) error {
+		for _, b := range blobs {
+			if err := visit(b); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return k.out.Fetched, err
+}
+
 // LockForSave locks a directory of blobs as a save does.
 func LockForSave(ctx context.Context, dir string) (unlock func(), err error) {
 	return lockBlobs(ctx, dir, forSave)

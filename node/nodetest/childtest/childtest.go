@@ -43,7 +43,7 @@ func Command(t *testing.T, file string) []string {
 	return []string{exe, childArg, file}
 }
 
-// input returns the request for the child. With the behavior "die on TEXT", the child exits when it reads TEXT, and Starts counts it.
+// input returns the request for the child. With the behavior "die on TEXT", the child crashes when it reads TEXT, and Starts counts it.
 func input(file string) io.Reader {
 	behaviour, _ := os.ReadFile(file)
 	text, ok := bytes.CutPrefix(behaviour, []byte("die on "))
@@ -51,7 +51,7 @@ func input(file string) io.Reader {
 		return os.Stdin
 	}
 	if err := os.WriteFile(fmt.Sprint(file, ".started.", os.Getpid()), nil, 0o600); err != nil {
-		os.Exit(1)
+		panic(err)
 	}
 	return fatalInput(text)
 }
@@ -67,7 +67,7 @@ type fatalInput []byte
 func (text fatalInput) Read(p []byte) (int, error) {
 	n, err := os.Stdin.Read(p)
 	if bytes.Contains(p[:n], text) {
-		os.Exit(1)
+		panic("read the fatal text")
 	}
 	return n, err
 }

@@ -42,8 +42,8 @@ type accessSection struct {
 const sourcesAuto = "auto"
 
 type policySection struct {
-	Allow []string `yaml:"allow,flow"`
-	Deny  []string `yaml:"deny,flow"`
+	Allow []string `yaml:"allow"`
+	Deny  []string `yaml:"deny"`
 }
 
 type repairSection struct {
@@ -54,20 +54,20 @@ type repairSection struct {
 
 type mailSection struct {
 	From string   `yaml:"from"`
-	To   []string `yaml:"to,flow"`
+	To   []string `yaml:"to"`
 }
 
 type notifyEntry struct {
 	Name     string                `yaml:"name"`
-	Products []string              `yaml:"products,flow,omitempty"`
-	Branches []string              `yaml:"branches,flow,omitempty"`
-	Events   []catalog.Outcome     `yaml:"events,flow,omitempty"` // YAML 1.1 would read the flag's name, on, as true
-	To       []string              `yaml:"to,flow,omitempty"`
-	Domains  []string              `yaml:"domains,flow,omitempty"`
+	Products []string              `yaml:"products,omitempty"`
+	Branches []string              `yaml:"branches,omitempty"`
+	Events   []catalog.Outcome     `yaml:"events,omitempty"` // YAML 1.1 would read the flag's name, on, as true
+	To       []string              `yaml:"to,omitempty"`
+	Domains  []string              `yaml:"domains,omitempty"`
 	Webhook  string                `yaml:"webhook,omitempty"`
 	Format   catalog.WebhookFormat `yaml:"format,omitempty"`
-	GitHub   []string              `yaml:"github,flow,omitempty"`
-	GitLab   []string              `yaml:"gitlab,flow,omitempty"`
+	GitHub   []string              `yaml:"github,omitempty"`
+	GitLab   []string              `yaml:"gitlab,omitempty"`
 	API      string                `yaml:"api,omitempty"`
 	Secret   string                `yaml:"secret,omitempty"`
 }
@@ -82,7 +82,7 @@ type trustEntry struct {
 	Claims         map[string]string `yaml:"claims,omitempty"`
 	LiteralClaims  bool              `yaml:"literal-claims,omitempty"` // * is no wildcard, as in the rules of older versions
 	Role           string            `yaml:"role"`
-	Products       []string          `yaml:"products,flow,omitempty"`
+	Products       []string          `yaml:"products,omitempty"`
 	NoSources      bool              `yaml:"no-sources,omitempty"`
 	PersonalTokens string            `yaml:"personal-tokens,omitempty"`
 }
@@ -92,10 +92,10 @@ type upstreamEntry struct {
 	Name            string               `yaml:"name"`
 	URL             string               `yaml:"url,omitempty"`
 	Protocol        catalog.Protocol     `yaml:"protocol,omitempty"`
-	Kinds           []catalog.SymbolKind `yaml:"kinds,flow,omitempty"`
-	Only            []string             `yaml:"only,flow,omitempty"`
-	Never           []string             `yaml:"never,flow,omitempty"`
-	Offers          []string             `yaml:"offers,flow,omitempty"`
+	Kinds           []catalog.SymbolKind `yaml:"kinds,omitempty"`
+	Only            []string             `yaml:"only,omitempty"`
+	Never           []string             `yaml:"never,omitempty"`
+	Offers          []string             `yaml:"offers,omitempty"`
 	ForbiddenIsMiss bool                 `yaml:"forbidden-is-miss,omitempty"`
 	NeedsChecksum   bool                 `yaml:"needs-checksum,omitempty"`
 	Redirect        bool                 `yaml:"redirect,omitempty"`
@@ -103,7 +103,7 @@ type upstreamEntry struct {
 	Secret          string               `yaml:"secret,omitempty"`
 	Proxy           string               `yaml:"proxy,omitempty"`
 	ProxySecret     string               `yaml:"proxy-secret,omitempty"`
-	AllowHosts      []string             `yaml:"allow-hosts,flow,omitempty"`
+	AllowHosts      []string             `yaml:"allow-hosts,omitempty"`
 	Own             bool                 `yaml:"own,omitempty"`
 	AllowAnonymous  bool                 `yaml:"allow-anonymous,omitempty"`
 }

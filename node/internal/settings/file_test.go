@@ -179,7 +179,7 @@ func FuzzParse(f *testing.F) {
 	for _, h := range help {
 		f.Add(h.example)
 	}
-	for _, text := range []string{"yes", "1e3", "~", "a: b", "##[error]x", "::x\n::y", "\u202e", " a ", "a\tb", "trust: &a [*a]", "<<"} {
+	for _, text := range []string{"yes", "1e3", "~", "a: b", "##[error]x", "::x\n::y", "\u202e", " a ", "a\tb", "trust: &a [*a]", "<<", "\na", "\ta\nb", "a\n", "-----A-----\nYQ==\n"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

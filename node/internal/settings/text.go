@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"symkeep/internal/sys/defuse"
+	"symkeep/internal/sys/lazyre"
 )
 
 const introduction = `symkeep settings. Edit this file, then run: symkeep settings apply FILE
@@ -114,21 +115,34 @@ func sectionsOf(f file) (sections []section) {
 
 // nodeOf converts a part of a file to YAML.
 func nodeOf[T any](value T) *yaml.Node {
+	// Encode writes text and parses it again. Without the flow style, it fails for some values with a line break.
+	type wrapper struct {
+		Value T `yaml:"value,flow"`
+	}
 	var n yaml.Node
-	if err := n.Encode(value); err != nil {
+	if err := n.Encode(wrapper{value}); err != nil {
 		panic(err) // a file contains only texts, numbers and booleans
 	}
-	quoteCommands(&n)
-	return &n
+	setStyle(n.Content[1], 0)
+	return n.Content[1]
 }
 
-// quoteCommands puts texts in double quotes if the CLI would otherwise alter them to protect terminals and CI systems.
-func quoteCommands(n *yaml.Node) {
-	if defuse.Text(n.Value) != n.Value {
+var pemText = lazyre.New(`^(-----[A-Z ]+-----\n|[0-9A-Za-z+/=]+\n)+$`)
+
+// setStyle puts each key and each entry of a section on its own line. depth is 0 for a file, and 1 for its sections.
+func setStyle(n *yaml.Node, depth int) {
+	switch {
+	case defuse.Text(n.Value) != n.Value: // the CLI would alter it to protect terminals and CI systems
 		n.Style = yaml.DoubleQuotedStyle
+	case pemText().MatchString(n.Value):
+		n.Style = yaml.LiteralStyle
+	case n.Kind == yaml.SequenceNode && depth > 1:
+		n.Style = yaml.FlowStyle
+	case n.Style != yaml.DoubleQuotedStyle:
+		n.Style = 0 // the encoder adds single quotes where they are still needed
 	}
 	for _, child := range n.Content {
-		quoteCommands(child)
+		setStyle(child, depth+1)
 	}
 }
 

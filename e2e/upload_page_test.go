@@ -104,7 +104,7 @@ func (u uploader) refused() {
 		u.choose("refused", tt.files)
 		u.do(tt.name, chromedp.Click("#upload button"), chromedp.WaitVisible("#failure"))
 		got := u.text("#failure")
-		hasInternals := strings.Contains(got, `archive "`) || strings.Contains(got, ": invalid")
+		hasInternals := strings.Contains(got, `archive "`) || strings.Contains(got, ": invalid.")
 		if !strings.Contains(got, tt.says) || hasInternals {
 			u.Errorf("%s: the page says %q, want %q in the visitor's terms", tt.name, got, tt.says)
 		}

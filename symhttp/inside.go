@@ -23,7 +23,8 @@ func (t insideTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		defer req.Body.Close()
 	}
 	var rc fasthttp.RequestCtx
-	rc.Init2(insideConn{}, serverLog{t.server.log}, true)
+	browser, _ := req.Context().Value(browserConnKey{}).(net.Conn)
+	rc.Init2(insideConn{browser}, serverLog{t.server.log}, true)
 	defer rc.ResetUserValues() // for Request.AfterAnswer
 	if !gate.JoinVisit(req.Context(), &rc) {
 		return nil, errors.New("internal web UI request has no associated browser request")
@@ -58,7 +59,12 @@ func (t insideTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // An insideConn is the connection of a request inside the process.
-type insideConn struct{}
+type insideConn struct {
+	browser net.Conn // of the page that sends the request; may be nil
+}
+
+// browserConnKey is the context key of insideConn.browser.
+type browserConnKey struct{}
 
 func (insideConn) Read([]byte) (int, error)         { return 0, io.EOF }
 func (insideConn) Write(p []byte) (int, error)      { return len(p), nil }

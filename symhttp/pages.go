@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"context"
+
 	"github.com/valyala/fasthttp"
 )
 
@@ -37,7 +39,7 @@ func (s *Server) page(rc *fasthttp.RequestCtx, target string) {
 		s.Fail(rc, err)
 		return
 	}
-	ctx := s.public.gate.BeginVisit(s.base, rc)
+	ctx := s.public.gate.BeginVisit(context.WithValue(s.base, browserConnKey{}, rc.Conn()), rc)
 	r, err := s.pageRequest(rc, target)
 	if err != nil {
 		s.Fail(rc, Refuse(http.StatusBadRequest, "path %q: %v", Clip(target), err))

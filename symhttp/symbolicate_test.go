@@ -11,6 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"runtime"
+	"time"
+
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
@@ -22,13 +25,16 @@ func (w *world) Stacks(_ context.Context, c *api.Crash) (api.Stacks, error) {
 }
 
 // EachCrash finds a crash, a damaged crash and keys in a file that has these words.
-func (w *world) EachCrash(_ context.Context, f api.CrashFile, body io.Reader, visit func(string, dumps.Content) error) error {
+func (w *world) EachCrash(ctx context.Context, f api.CrashFile, body io.Reader, visit func(string, dumps.Content) error) error {
 	b, err := io.ReadAll(body)
 	if err != nil {
 		return err
 	}
 	c := dumps.Content{NoCrash: "no crash", Other: true}
 	switch {
+	case string(b) == "endless":
+		<-ctx.Done()
+		return w.called("stopped: %v", context.Cause(ctx))
 	case strings.Contains(string(b), "crash"):
 		c = dumps.Content{Crash: &api.Crash{Threads: make([]api.CrashThread, 1)}}
 	case strings.Contains(string(b), "damaged"):
@@ -58,6 +64,22 @@ func wantRefusal(t *testing.T, addr, path string, status int, lines ...string) a
 		t.Errorf("POST %s with a large body = %+v, %v, want %d", path, a.Response, err, status)
 	}
 	return a
+}
+
+func TestSymbolicateStopsWhenClientLeaves(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells")
+	}
+	w := newWorld(t)
+	c := dial(t, start(t, testConfig(), w.public(t)))
+	c.send(t, request("POST", "/api/v1/symbolicate/file", "Content-Length: 7")+"endless")
+	c.Close()
+	for deadline := time.Now().Add(time.Minute); w.last() != "stopped: the client has closed the connection"; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("the last call is %q, want the work stopped", w.last())
+		}
+	}
 }
 
 // TestSymbolicate accepts a crash that is larger than other JSON bodies may be.

@@ -32,6 +32,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	ctx = context.WithValue(ctx, ownsProcessKey{}, true)
 	code := run(ctx, arguments(cmdline.Args()), os.Stdout, os.Stderr, lookupEnv)
 	stop()
 	os.Exit(code)
@@ -67,6 +68,9 @@ func execute(ctx context.Context, root *cobra.Command, args []string) (*cobra.Co
 		if err := checkFlagValues(cmd, rest); err != nil {
 			return cmd, err
 		}
+	}
+	if err == nil && ctx.Value(ownsProcessKey{}) != nil {
+		exitSoonAfterInterrupt(cmd)
 	}
 	root.SetArgs(args)
 	return root.ExecuteContextC(ctx)

@@ -3,7 +3,10 @@ package validate
 import (
 	"errors"
 
+	"fmt"
+
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/container"
 )
 
 // ErrNoSymbols says that an archive was opened and nothing inside is of use to a
@@ -22,6 +25,8 @@ func Opened(name string, id Identity) bool {
 	return !symbolName(name) || name[len(name)-1] == '_'
 }
 
+const adviceOnLimit = "Extract it yourself and push the files, or skip it with `symkeep push --exclude`"
+
 // addArchive reports an archive of which nothing came.
 func (s *subject) addArchive(code, what string) {
 	sev := codeByID[code].Severity
@@ -30,6 +35,10 @@ func (s *subject) addArchive(code, what string) {
 	}
 	if s.Archive == nil {
 		s.addAs(sev, code, 0, "%s (%s)", what, formatNames[s.Format])
+		return
+	}
+	if errors.As(s.Archive, new(*container.LimitError)) {
+		s.addWithAdvice(sev, code, 0, fmt.Sprintf("%s (%s): %v", what, formatNames[s.Format], s.Archive), adviceOnLimit)
 		return
 	}
 	s.addAs(sev, code, 0, "%s (%s): %v", what, formatNames[s.Format], s.Archive)

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"symkeep/agent"
+	"symkeep/internal/catalog"
 	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -50,26 +51,43 @@ func (r *run) find(o options) ([]agent.GivenFile, error) {
 	return f.files, nil
 }
 
-// eachLine calls f for every line of a text file that is not empty.
+// maxListBytes bounds a list of files, which may have as many lines as a package has files.
+const maxListBytes = 128 << 20
+
+// eachLine calls f for every line of a text file that is not empty. It refuses a file that is too large before the first call.
 func eachLine(file string, f func(string) error) error {
+	lines, err := readList(file)
+	if err != nil {
+		return err
+	}
+	for _, line := range lines {
+		if err := f(container.UTF8Name(line)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readList(file string) (all []string, _ error) {
 	in, err := os.Open(here(file))
 	if err != nil {
-		return &ops.ExitError{Code: ops.ExitUsage, Err: err}
+		return nil, &ops.ExitError{Code: ops.ExitUsage, Err: err}
 	}
 	defer in.Close()
 	lines := textfile.NewLineScanner(in)
-	no := 1
+	no, size := 1, 0
 	for ; lines.Scan(); no++ {
 		if line := strings.TrimSpace(lines.Text()); strings.Trim(line, `"`) != "" {
-			if err := f(container.UTF8Name(line)); err != nil {
-				return err
-			}
+			all = append(all, line)
+		}
+		if size += len(lines.Bytes()) + 1; size > maxListBytes || len(all) > catalog.MaxFiles {
+			return nil, ops.Usage("%s: a list may have at most %d entries and %d MiB: split it", file, catalog.MaxFiles, maxListBytes>>20)
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return &ops.ExitError{Code: ops.ExitUsage, Err: fmt.Errorf("%s line %d: longer than the limit of %d bytes, expected one entry per line", file, no, bufio.MaxScanTokenSize)}
+		return nil, &ops.ExitError{Code: ops.ExitUsage, Err: fmt.Errorf("%s line %d: longer than the limit of %d bytes, expected one entry per line", file, no, bufio.MaxScanTokenSize)}
 	}
-	return lines.Err()
+	return all, lines.Err()
 }
 
 // here returns a path as this system writes it. Scripts for symstore.exe have backslashes.

@@ -33,6 +33,7 @@ type input struct {
 	byID      map[string]*module // see module.id
 	unread    []error            // of files that should have modules
 	skipped   []string           // logs and debug files in folders that also have dumps or programs
+	tooLong   []string           // texts in folders that were too large to search
 	conflicts []string           // see linkSources
 
 	mayLackIDs bool // it has a text or a profile, to which --product can apply
@@ -81,6 +82,9 @@ func (o *options) readInput(ctx context.Context, args []string) (*input, error) 
 			return nil, err
 		}
 		found := len(r.subjects)+len(r.unread)+len(r.loose.modules) > before
+		if !found && len(r.spare) == 0 && len(r.tooLong) > 0 {
+			return nil, ops.Usage("%s: %w", r.tooLong[0], dumps.ErrLongText)
+		}
 		if !found && len(r.spare) == 0 {
 			return nil, ops.Usage("%s: no crash dump, executable or library found", arg)
 		}
@@ -158,12 +162,15 @@ func (r *reader) read(from inputs.File, name string) error {
 		return r.addProgram(from, f)
 	case !from.Named && dumps.IsLongText(from.Content, from.Size):
 		if format, _, _ := profiles.Read(from.Content, from.Size); format == 0 {
+			if dumps.StartsLikeText(from.Content) {
+				r.tooLong = append(r.tooLong, from.Name)
+			}
 			return errNoModule
 		}
 	}
 	keys, err := dumps.Read(from.Content, from.Size, name)
 	switch {
-	case err != nil && (f.Class == validate.ClassDump || keys.Profile != 0 || dumps.StartsLikeDump(from.Content)):
+	case errors.Is(err, dumps.ErrLongLog), err != nil && (f.Class == validate.ClassDump || keys.Profile != 0 || dumps.StartsLikeDump(from.Content)):
 		return err
 	case len(keys.Modules) == 0:
 		return r.readText(from, keys.Queries)

@@ -70,7 +70,7 @@ func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, 
 			}
 		}
 	}
-	out := &input{byID: map[string]*module{}, unread: in.unread, skipped: in.skipped}
+	out := &input{byID: map[string]*module{}, unread: in.unread, skipped: in.skipped, tooLong: in.tooLong}
 	for _, s := range in.subjects {
 		var modules []*module
 		for _, m := range s.modules {

@@ -91,6 +91,7 @@ func (r result) warnings() (all []string) {
 		}
 	}
 	add(r.in.skipped, "skipped the logs and debug files %s: pass them explicitly to fetch their symbols")
+	add(r.in.tooLong, "did not search %s, because texts in a directory may have at most 8 MiB: pass them explicitly")
 	add(noCommand, "too many inputs, so no debugger command is shown for %s: fetch a file on its own to see its command")
 	add(noImage, "the binary for %s is missing, so lldb may load a different build from this machine and show incorrect frames")
 	add(r.in.conflicts, "modules may use different versions of %s, so these sources are left out of the source tree: look for them in "+buildIDDir)

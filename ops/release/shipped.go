@@ -35,7 +35,7 @@ func readShipped(ctx context.Context, paths, exclude []string, notes io.Writer) 
 			return nil, err
 		}
 		if all = append(all, files...); len(all) > api.MaxShippedFiles {
-			return nil, ops.Usage("found %d binaries and debug files, but the limit is %d: split the paths across several runs", len(all), api.MaxShippedFiles)
+			return nil, tooManyFiles(len(all))
 		}
 	}
 	if len(paths) > 0 && len(all) == 0 {
@@ -59,6 +59,10 @@ func linkedFolders(paths []string, skipped map[string]bool) (links []catalog.Fil
 
 func unopened(name, why string) catalog.File {
 	return catalog.File{Path: name, Findings: []catalog.Finding{{Code: "GEN-CONTAINER", Severity: catalog.Error, Message: why}}}
+}
+
+func tooManyFiles(n int) error {
+	return ops.Usage("found %d binaries and debug files, but the limit is %d: split the paths across several runs", n, api.MaxShippedFiles)
 }
 
 func nothingToCheck(name string) error {
@@ -93,7 +97,7 @@ func lackingUnpacked(archives []string, scanned []agent.File) (files []catalog.F
 func readPath(ctx context.Context, name string, exclude []string, report skipReporter, cabinets *msiCabinets) (files []catalog.File, err error) {
 	dir, paths := extract.NewShipped(), withUnpacked(name)
 	defer dir.Close()
-	scanned, err := agent.Scan(ctx, agent.Config{Paths: paths, Exclude: exclude}, dir, report)
+	scanned, err := agent.Scan(ctx, agent.Config{Paths: paths, Exclude: exclude, SkipIgnored: true}, dir, report)
 	if err != nil && len(scanned) == 0 { // with files, the error says that a push of them would be empty or too large
 		return nil, err
 	}
@@ -130,6 +134,9 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 			report.Report(agent.Event{Event: agent.EventSkipped, Path: name, Message: "it is not a binary"})
 		}
 		return nil, nil
+	}
+	if len(subjects) > api.MaxShippedFiles {
+		return nil, tooManyFiles(len(subjects))
 	}
 	found, err := validate.Package(ctx, subjects, validate.Options{})
 	for i, r := range found.Files {

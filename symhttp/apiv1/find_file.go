@@ -30,7 +30,8 @@ func (h finder) findFile(rq *symhttp.Request) (api.FileReport, error) {
 	if err != nil {
 		return api.FileReport{}, err
 	}
-	ctx := rq.Context()
+	ctx, stop := rq.WhileClientWaits(rq.Context())
+	defer stop()
 	s, err := symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (dumps.Subject, error) {
 		return h.uploaded.FileKeys(ctx, f, body)
 	})

@@ -64,7 +64,9 @@ type crashes struct {
 func crashHandler[T any](l *admission.Limiter, f func(context.Context, *symhttp.Request, *admission.Ticket) (T, error),
 	early func(*symhttp.Request) (bool, error), params ...openapi.Param) symhttp.Handler {
 	handle := func(rq *symhttp.Request) error {
-		return admitted.Answer(rq.Context(), rq, l, func(ctx context.Context, t *admission.Ticket) error {
+		ctx, stop := rq.WhileClientWaits(rq.Context())
+		defer stop()
+		return admitted.Answer(ctx, rq, l, func(ctx context.Context, t *admission.Ticket) error {
 			answer, err := f(ctx, rq, t)
 			if err == nil {
 				rq.Reply(answer)

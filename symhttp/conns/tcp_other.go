@@ -31,3 +31,6 @@ type socket struct{ deliver.Socket }
 func (*Conn) newSocket(int64) *socket { return nil }
 
 func (*socket) writeHeader([]byte) (int, error) { return 0, errors.ErrUnsupported }
+
+// ClientHasLeft cannot tell here, so it reports false.
+func ClientHasLeft(net.Conn) bool { return false }

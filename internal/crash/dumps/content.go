@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/crash/paste"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
@@ -24,6 +25,13 @@ func IsLongText(r io.ReaderAt, size int64) bool {
 	}
 	format, err := symfile.Sniff(r, size)
 	return err == nil && (format == symfile.Unknown || format == symfile.Markup)
+}
+
+// StartsLikeText reports whether a file that was too large to search is worth a warning, unlike a video or a database.
+func StartsLikeText(r io.ReaderAt) bool {
+	head := make([]byte, symfile.SniffLen)
+	n, _ := r.ReadAt(head, 0) // a file that cannot be read is no text
+	return symfile.IsText(paste.AsUTF8(head[:n]))
 }
 
 // NoteLongTexts returns a note if one of the skipped files was too large to search.

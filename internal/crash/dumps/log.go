@@ -33,13 +33,14 @@ var logIDs = []struct {
 	{"[", lazyre.New(`(?i)\[\s*\d+\]\s+([0-9a-f]{8}-[0-9a-f-]{27,})\s.*?([^/\\]+?)\s*$`)},               // lldb
 }
 
-var errLongLog = errors.New("not a symbol file or crash dump, and larger than the 64 MiB limit for logs")
+// ErrLongLog is the error about a file of no known format that is larger than texts.MaxSize.
+var ErrLongLog = errors.New("not a symbol file or crash dump, and larger than the 64 MiB limit for logs")
 
 // logSubject returns the keys in a log, each once, in the order of the log.
 func logSubject(path string, r io.Reader) (s Subject, err error) {
 	data, err := io.ReadAll(io.LimitReader(r, texts.MaxSize+1))
 	if err == nil && len(data) > texts.MaxSize {
-		err = errLongLog
+		err = ErrLongLog
 	}
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)
@@ -64,10 +65,14 @@ func FromText(name string, data []byte) (s Subject, err error) {
 	}
 	previous := ""
 	for line := range strings.SplitSeq(paste.ExpandJSON(text), "\n") {
-		add(wrappedQueries(previous, line))
-		add(queriesOf(line))
-		if shown := paste.WithoutMarkup(line); shown != line {
-			add(queriesOf(shown))
+		if mayHaveID(previous[max(0, len(previous)-minHex):] + line) {
+			add(wrappedQueries(previous, line))
+			add(queriesOf(line))
+			if shown := paste.WithoutMarkup(line); shown != line {
+				add(queriesOf(shown))
+			}
+		} else if mayHaveID(previous) {
+			add(wrappedQueries(previous, line))
 		}
 		previous = line
 	}
@@ -75,6 +80,23 @@ func FromText(name string, data []byte) (s Subject, err error) {
 		return s, fmt.Errorf("%s: not a symbol file, binary or crash dump, and contains no lookup paths or build IDs", name)
 	}
 	return s, nil
+}
+
+// minHex is the number of hexadecimal digits in a row that every ID has, even a UUID with dashes.
+const minHex = 8
+
+// mayHaveID reports whether a text has minHex digits in a row, apart from the marks of Markdown. Most lines of most texts don't.
+func mayHaveID(text string) bool {
+	digits := 0
+	for i := 0; i < len(text) && digits < minHex; i++ {
+		switch c := text[i]; {
+		case '0' <= c && c <= '9', 'a' <= c && c <= 'f', 'A' <= c && c <= 'F':
+			digits++
+		case c != '*' && c != '`' && c != '~':
+			digits = 0
+		}
+	}
+	return digits == minHex
 }
 
 // wrappedQueries returns the lookup path that a terminal or a mail program has broken into two lines. A path has its name twice, so

@@ -80,7 +80,7 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 		if size <= texts.MaxSize {
 			return logSubject(path, f)
 		}
-		err = errLongLog
+		err = ErrLongLog
 	default:
 		return ownKeys(path, id)
 	}

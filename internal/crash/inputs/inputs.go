@@ -51,9 +51,9 @@ func withoutPath(err error) error {
 const (
 	maxMembers = 100_000
 	maxNames   = 16 << 20 // bytes
-	// The limit on unpacked bytes per packed byte applies from this size on. It ignores the empty pages of dumps, which may be
-	// almost all of a dump.
-	ratioFrom = 1 << 30
+
+	// dumpAllowance is how many bytes dumps may exceed the ratio by, because debug allocators fill memory with patterns.
+	dumpAllowance = 1 << 30
 )
 
 // Unpack calls visit for f, or for each file in it. It opens f if f has no Content. It returns only the errors of visit and ctx.
@@ -69,7 +69,7 @@ func Unpack(ctx context.Context, dir *extract.Dir, f File, visit func(File) erro
 		f.Err = withoutPath(f.Err)
 	}
 	limits := container.DefaultLimits()
-	room := max(ratioFrom, limits.Ratio*f.Size)
+	room := max(limits.RatioFrom, limits.Ratio*f.Size) // copy applies it, without the empty pages that may be almost all of a dump
 	limits.Members, limits.Names, limits.Ratio = maxMembers, maxNames, math.MaxInt64
 	u := unpacker{dir: dir, budget: container.NewBudget(limits, f.Size), room: room, visit: visit}
 	u.unpack(ctx, f)
@@ -161,7 +161,7 @@ func (u *unpacker) copy(to *os.File, from io.Reader) (size int64, _ error) {
 			return 0, err
 		}
 		if isDump = isDump || size == 0 && IsDump(u.block[:n]); !isDump || !bytes.Equal(u.block[:n], emptyBlock[:n]) {
-			if u.room -= int64(n); u.room < 0 {
+			if u.room -= int64(n); u.room < 0 && !isDump || u.room < -dumpAllowance {
 				return 0, fmt.Errorf("the file expands to more than %d times its compressed size: decompress it first", container.DefaultLimits().Ratio)
 			}
 			if err := u.dir.WriteAt(to, u.block[:n], size); err != nil {

@@ -32,10 +32,10 @@ var (
 	quoteMarks   = lazyre.New(`\n(?: ?>)+ ?`)
 )
 
-// PlainText converts a text to UTF-8 with the line ends of Unix, and removes colors, HTML, RTF and the quotation marks of mails.
-// PowerShell and `.logopen /u` write UTF-16.
+// PlainText converts a text to UTF-8 with the line ends of Unix, and removes binary data, colors, HTML, RTF and the quotation
+// marks of mails. PowerShell and `.logopen /u` write UTF-16.
 func PlainText(data []byte) string {
-	data = AsUTF8(data)
+	data = withoutBinary(AsUTF8(data))
 	if bytes.HasPrefix(data, []byte(`{\rtf1`)) {
 		data = rtfToken().ReplaceAllFunc(data, rtfText)
 	} else if isQuotedPrintable(data) {
@@ -93,8 +93,9 @@ func rtfText(token []byte) []byte {
 
 // AsUTF8 decodes UTF-16, and removes a byte order mark.
 func AsUTF8(data []byte) []byte {
-	data, _ = io.ReadAll(textfile.NewReader(bytes.NewReader(data))) // reading from memory cannot fail
-	return data
+	decoded := bytes.NewBuffer(make([]byte, 0, len(data)+bytes.MinRead))
+	_, _ = decoded.ReadFrom(textfile.NewReader(bytes.NewReader(data))) // reading from memory cannot fail
+	return decoded.Bytes()
 }
 
 // replace is ReplaceAllString, but copies no text without a match.
@@ -111,13 +112,17 @@ func PlainCharacters(text string) string {
 	var b strings.Builder
 	b.Grow(len(text))
 	for last := ' '; text != ""; {
+		if ascii := asciiPrefix(text); ascii != "" {
+			b.WriteString(ascii)
+			text, last = text[len(ascii):], ' '
+			continue
+		}
 		r, n := utf8.DecodeRuneInString(text)
 		if r == utf8.RuneError && n == 1 {
 			r = charmap.Windows1252.DecodeByte(text[0])
 		}
 		text = text[n:]
 		switch {
-		case r < utf8.RuneSelf:
 		case strings.ContainsRune("\u3000\u200c\u200d", r) && last >= utf8.RuneSelf && unicode.IsLetter(last): // as in Japanese or Persian names
 		case strings.ContainsRune("\u0085\u2028\u2029", r):
 			r = '\n'
@@ -136,6 +141,15 @@ func PlainCharacters(text string) string {
 	return b.String()
 }
 
+func asciiPrefix(text string) string {
+	for i := range len(text) {
+		if text[i] >= utf8.RuneSelf {
+			return text[:i]
+		}
+	}
+	return text
+}
+
 // PlainDashes replaces typographic dashes. It is not for file names.
 func PlainDashes(text string) string {
 	return strings.Map(func(r rune) rune {
@@ -151,7 +165,7 @@ var jsonValue = lazyre.New(`" ?: ?"[^"\\\n]*(?:\\.[^"\\\n]*)+"`)
 
 // ExpandJSON replaces the strings in a JSON text by their lines. Exports of chats, tickets and log servers have this form.
 func ExpandJSON(text string) string {
-	if !jsonValue().MatchString(text) {
+	if !strings.Contains(text, `\`) || !jsonValue().MatchString(text) {
 		return text
 	}
 	return jsonValue().ReplaceAllStringFunc(text, func(field string) string {

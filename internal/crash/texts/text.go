@@ -56,7 +56,14 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 	if len(data) > MaxSize {
 		return api.Crash{}, errors.New("the text is larger than 64 MiB: pass only the part that contains the crash")
 	}
-	p := pasted{raw: string(paste.AsUTF8(data)), plain: paste.PlainText(data)}
+	plain := paste.PlainText(data)
+	if lacksFrames(plain, offsets) {
+		return api.Crash{}, ErrNoFrames
+	}
+	return parsePlain(pasted{raw: string(paste.AsUTF8(data)), plain: plain}, offsets)
+}
+
+func parsePlain(p pasted, offsets Offsets) (api.Crash, error) {
 	p.lines = splitJoined(withoutPrefixes(withoutTombstoneData(paste.ExpandJSON(paste.WithoutRecords(p.plain)))))
 	if isANR(p.lines) {
 		return api.Crash{}, errANR

@@ -321,8 +321,13 @@ func (memory) Close() error { return nil }
 
 // keep writes a member to the disk.
 func (e *expansion) keep(m container.Member, path string, head []byte) (*File, error) {
+	content := io.MultiReader(bytes.NewReader(head), m.Reader)
+	if e.d.shipped && Useless(path, head) { // it is kept only because its end may reveal an installer, so it needs no hash
+		local, size, err := e.d.Keep(content)
+		return &File{Path: path, Local: local, Size: size}, err
+	}
 	h := sha256.New()
-	local, size, err := e.d.Keep(io.TeeReader(io.MultiReader(bytes.NewReader(head), m.Reader), h))
+	local, size, err := e.d.Keep(io.TeeReader(content, h))
 	if err != nil {
 		return nil, err
 	}

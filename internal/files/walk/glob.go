@@ -56,16 +56,26 @@ func (g *glob) match(file string) bool {
 	return ok
 }
 
+// matchElems reports whether the first elements of file match the pattern. After a mismatch, only the last ** takes another folder,
+// because it can make up for whatever an earlier one would take.
 func matchElems(pattern []globElem, file []string) bool {
-	switch {
-	case len(pattern) == 0:
-		return true // file is what is left below a folder that matches
-	case len(file) == 0:
-		return false
-	case pattern[0].class == anyFolders && len(pattern) > 1:
-		return matchElems(pattern[1:], file) || matchElems(pattern, file[1:])
+	next, at := 0, 0
+	resumeNext, resumeAt := -1, 0
+	for next < len(pattern) {
+		switch {
+		case pattern[next].class == anyFolders && next+1 < len(pattern):
+			next++
+			resumeNext, resumeAt = next, at
+		case at < len(file) && pattern[next].match(file[at]):
+			next, at = next+1, at+1
+		case resumeNext >= 0 && resumeAt < len(file):
+			resumeAt++
+			next, at = resumeNext, resumeAt
+		default:
+			return false
+		}
 	}
-	return pattern[0].match(file[0]) && matchElems(pattern[1:], file[1:])
+	return true
 }
 
 // reaches reports whether a path below dir may match.

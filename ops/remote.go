@@ -99,7 +99,9 @@ func (s *Servers) Try(ctx context.Context, limit time.Duration, f func(context.C
 	}
 	var failed []error
 	for _, c := range clients {
-		defer c.Close()
+		if !s.keeps {
+			defer c.Close()
+		}
 		enough, err := once(ctx, limit, c, f)
 		switch {
 		case err == nil && enough:

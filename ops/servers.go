@@ -36,6 +36,9 @@ type Servers struct {
 	loginErr error // why it could not be read
 
 	first *atomic.Pointer[answering] // shared by copies
+
+	keeps bool          // see KeepConnections
+	kept  []*api.Client // nil until the first request
 }
 
 // InsteadOf annotates a flag with those that it takes the place of: environment and config file set it only if none
@@ -110,11 +113,28 @@ func (s *Servers) Given() int { return len(s.urls) }
 
 // Dial is Clients, beginning with a server that answers within a second.
 func (s *Servers) Dial() ([]*api.Client, error) {
+	if s.kept != nil {
+		return s.firstToAnswer(s.kept), nil
+	}
 	clients, err := s.Clients()
 	if err != nil {
 		return nil, err
 	}
+	if s.keeps {
+		s.kept = clients
+	}
 	return s.firstToAnswer(clients), nil
+}
+
+// KeepConnections makes a series of requests reuse their connections until release is called. The requests must not be concurrent.
+func (s *Servers) KeepConnections() (release func()) {
+	s.keeps = true
+	return func() {
+		for _, c := range s.kept {
+			c.Close()
+		}
+		s.keeps, s.kept = false, nil
+	}
 }
 
 // Clients returns a client for each URL of --server. A wrong token or

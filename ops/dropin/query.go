@@ -1,6 +1,7 @@
 package dropin
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -12,6 +13,17 @@ import (
 	"symkeep/ops"
 )
 
+// A queryBatch collects the keys of files until they fill a request.
+type queryBatch struct {
+	files   []queriedFile
+	queries []api.FindQuery // of all files, in their order
+}
+
+type queriedFile struct {
+	local string
+	keys  int // at least 1
+}
+
 // query tells for each file whether debuggers get it.
 func (r *run) query(ctx context.Context, o options) error {
 	files, err := r.find(o)
@@ -19,27 +31,29 @@ func (r *run) query(ctx context.Context, o options) error {
 		return err
 	}
 	r.sayNotes()
+	defer r.servers.KeepConnections()()
 	var c counts
+	var waiting queryBatch
 	for _, f := range files {
 		queries, err := keysOf(f.Local)
 		if err != nil {
-			return err
+			return cmp.Or(r.flush(ctx, &waiting, &c), err)
 		}
 		if len(queries) == 0 {
 			c.Ignored++
 			continue
 		}
-		served, why, err := r.served(ctx, queries)
-		if err != nil {
-			return err
+		queries = queries[:min(len(queries), api.MaxFindQueries)]
+		if len(waiting.queries)+len(queries) > api.MaxFindQueries {
+			if err := r.flush(ctx, &waiting, &c); err != nil {
+				return err
+			}
 		}
-		if served {
-			c.Stored++
-			r.say("SYMSTORE: %s is stored as %s", f.Local, queries[0].Q)
-			continue
-		}
-		c.Errors++
-		r.say("SYMSTORE: %s is not stored: %s", f.Local, why)
+		waiting.files = append(waiting.files, queriedFile{f.Local, len(queries)})
+		waiting.queries = append(waiting.queries, queries...)
+	}
+	if err := r.flush(ctx, &waiting, &c); err != nil {
+		return err
 	}
 	if r.json {
 		if err := render.WriteJSON(r.out, c); err != nil {
@@ -70,15 +84,34 @@ func keysOf(local string) ([]api.FindQuery, error) {
 	if err != nil {
 		return nil, nil // a file without an id
 	}
+	for i := range s.Queries {
+		s.Queries[i].Brief = true
+	}
 	return s.Queries, nil
 }
 
-// served reports whether the cluster serves one of the keys, or else why not.
-func (r *run) served(ctx context.Context, queries []api.FindQuery) (served bool, why string, err error) {
-	answers, err := ops.Send(ctx, &r.servers, (*api.Client).FindAll, queries[:min(len(queries), api.MaxFindQueries)])
-	if err != nil || len(answers) == 0 {
-		return false, "", err
+// flush looks up the keys of a batch, reports and counts its files, and empties it. A file is stored if one of its keys is served.
+func (r *run) flush(ctx context.Context, b *queryBatch, c *counts) error {
+	if len(b.files) == 0 {
+		return nil
 	}
-	served = slices.ContainsFunc(answers, func(a api.FindResponse) bool { return a.Answer == api.AnswerServed })
-	return served, answers[0].Text, nil
+	answers, err := ops.Send(ctx, &r.servers, (*api.Client).FindAll, b.queries)
+	if err != nil {
+		return err
+	}
+	first := 0
+	for _, f := range b.files {
+		if slices.ContainsFunc(answers[first:first+f.keys], isServed) {
+			c.Stored++
+			r.say("SYMSTORE: %s is stored as %s", f.local, b.queries[first].Q)
+		} else {
+			c.Errors++
+			r.say("SYMSTORE: %s is not stored: %s", f.local, answers[first].Text)
+		}
+		first += f.keys
+	}
+	*b = queryBatch{}
+	return nil
 }
+
+func isServed(a api.FindResponse) bool { return a.Answer == api.AnswerServed }

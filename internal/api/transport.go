@@ -96,6 +96,7 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(out)
 	switch {
 	case err == nil:
+		_, _ = io.CopyN(io.Discard, resp.Body, 64) // the connection is reused only if the end of a chunked body was read
 		return resp.Header, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()

@@ -112,7 +112,15 @@ func writeLost(w io.Writer, out result, what string) error {
 	for _, d := range out.Lost[:min(20, len(out.Lost))] {
 		_, err = fmt.Fprintf(w, "  %s\n", d)
 	}
+	writeMore(w, n-20)
 	return err
+}
+
+// writeMore ends a list of which n entries were left out.
+func writeMore(w io.Writer, n int64) {
+	if n > 0 {
+		fmt.Fprintf(w, "  and %s more: --json lists up to %s in all\n", render.Number(n), render.Number(maxLost))
+	}
 }
 
 // maxLost bounds the digests that a result names.

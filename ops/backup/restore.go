@@ -182,6 +182,7 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 	for _, d := range b.Lost[:min(20, len(b.Lost))] {
 		fmt.Fprintf(w, "  missing or damaged: blob %s\n", d)
 	}
+	writeMore(w, b.Missing+b.Damaged-20)
 	fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
 		r.Servable, r.Packages, render.Count(int64(r.Expired), "upload"), render.Count(int64(r.Requeued), "package"), render.Count(int64(r.Notices), "mail"))
 	writeIncomplete(w, r)
@@ -240,6 +241,7 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 		for _, key := range b.NewerKeys[:min(5, len(b.NewerKeys))] {
 			fmt.Fprintf(w, "  newer: %s\n", key)
 		}
+		writeMore(w, b.Newer-5)
 		fmt.Fprintf(w, "NEWER: the bucket has %s from pushes that are not in this catalog: push those builds again, or "+
 			"download the objects and push them, which recovers everything except source files\n", render.Count(b.Newer, "blob"))
 	}

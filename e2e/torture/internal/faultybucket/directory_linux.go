@@ -2,6 +2,7 @@ package faultybucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -34,18 +35,24 @@ func (d *Directory) Faults() []Fault {
 		{"failing syncs", sicken(rig.Sickness{FailSync: true}), heal},
 		{"failing writes", sicken(rig.Sickness{FailWrite: true}), heal},
 		{"hanging", d.mount.Hang, d.mount.Resume},
-		{"unmounted", d.mount.Unmount, d.mountAgain},
+		{"empty", d.hide, d.show},
 	}
 }
 
-// mountAgain fails if a node has written to the empty mount point.
-func (d *Directory) mountAgain() error {
-	entries, err := os.ReadDir(d.mount.Point)
-	if err != nil || len(entries) > 0 {
-		return fmt.Errorf("the empty mount point has %v: %v", entries, err)
-	}
-	return d.mount.Mount()
+// hide makes the mount look like an empty mount point. A real unmount wouldn't reach the nodes, which have their own mount namespaces.
+func (d *Directory) hide() error {
+	return errors.Join(os.Rename(d.mount.Backing, d.hidden()), os.Mkdir(d.mount.Backing, 0o755))
 }
+
+// show ends hide. It fails if a node has written to the empty directory.
+func (d *Directory) show() error {
+	if err := os.Remove(d.mount.Backing); err != nil {
+		return fmt.Errorf("the empty mount point was changed: %w", err)
+	}
+	return os.Rename(d.hidden(), d.mount.Backing)
+}
+
+func (d *Directory) hidden() string { return d.mount.Backing + ".hidden" }
 
 // Contents is as in Bucket, but excuses nothing.
 func (d *Directory) Contents(ctx context.Context) (map[catalog.Digest]bool, error) {

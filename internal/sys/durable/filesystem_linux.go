@@ -16,7 +16,7 @@ func SyncableFileSystem(f *os.File) (device uint64, ok bool) {
 	}
 	switch uint32(fileSystem.Type) {
 	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
-		return uint64(file.Dev), true
+		return file.Dev, true
 	}
 	return 0, false
 }

@@ -8,5 +8,5 @@ import "golang.org/x/sys/unix"
 func fileSystemOf(path string) (uint64, error) {
 	var st unix.Stat_t
 	err := unix.Stat(path, &st)
-	return uint64(st.Dev), err
+	return uint64(st.Dev), err //nolint:unconvert // macOS has another type
 }

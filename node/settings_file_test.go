@@ -162,6 +162,7 @@ func TestSettingsFileEffects(t *testing.T) {
 			{"public-names: [vendor.dll]", "may receive requests for vendor"},
 			{"public-names: []", ""},
 			{"upstreams: []", "no more files from sdk"},
+			{upstream + "only: ['*']}]", "including private ones"},
 		} {
 			before, r := n.settingsRevision(), api.SettingsRequest{YAML: tt.file}
 			preview, err := n.c.PreviewSettings(ctx, r)
@@ -223,6 +224,23 @@ func TestSettingsFileSecrets(t *testing.T) {
 			n.mustApply(fmt.Sprintf(format, here))
 			n.mustApply(strings.Replace(fmt.Sprintf(format, here), "name: a", "name: b", 1))
 			n.refuses(fmt.Sprintf(format, there), "never sends it to a new one", command)
+		}
+	})
+}
+
+func TestUpstreamWithTokenInURL(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startSettingsNode(t)
+		url := "http://" + deadAddr(t) + "/t/skd_S3CRET"
+		n.refuses("upstreams: [{name: main, own: true, url: '"+url+"'}]", "the URL contains a token")
+
+		stored, err := catalog.Upstream{Name: "main", Own: true, URL: url}.Complete()
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.commitAll(raftfsm.AddUpstream{Upstream: stored}) // as an older version did
+		if shown := n.showSettings(); strings.Contains(shown, "S3CRET") || !n.fsm.Upstreams()[0].NeedsToken() {
+			t.Errorf("the files need no token, or the settings show it:\n%s", shown)
 		}
 	})
 }

@@ -146,7 +146,15 @@ func (u Upstream) HiddenFrom(s Scope, a Access) bool {
 }
 
 // NeedsToken reports whether the upstream's files are hidden from requests without a token, because the server itself needs a secret.
-func (u Upstream) NeedsToken() bool { return u.Secret != "" && !u.AllowAnonymous }
+func (u Upstream) NeedsToken() bool {
+	return (u.Secret != "" || u.HasTokenInURL()) && !u.AllowAnonymous
+}
+
+// HasTokenInURL reports whether the URL contains a token of another cluster in the form for debuggers, /t/TOKEN. Older versions
+// accepted that.
+func (u Upstream) HasTokenInURL() bool { return tokenInPath().MatchString(u.URL) }
+
+var tokenInPath = lazyre.New(`(?i)/t/sk[td]_`)
 
 // IsPreset reports whether the upstream is one of the public servers of Presets.
 func (u Upstream) IsPreset() bool {

@@ -65,7 +65,7 @@ Maintainer: Maintainer <someone@mail.example>
 Version: 5.4.1-1+deb12u1
 
 Package: sysvinit-utils
-Maintainer: Debian sysvinit maintainers <list@lists.example>
+Maintainer: Debian sysvinit maintainers <debian-init-diversity@chiark.greenend.org.uk>
 Version: 3.06-4+b1
 
 Package: zlib1g
@@ -84,6 +84,7 @@ Provides: mail-transport-agent
 Depends: acme-lib, apt
 
 Package: acme-lib
+Maintainer: Debian <admin@build.example>
 Version: 1.0
 `
 

@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// A package is official if its maintainer is a team of Debian, or has an address at Debian or Ubuntu. It is local if its revision has a
-// word that they don't use, as `dch --local` adds to a rebuilt package.
+// A package is official if its maintainer has an address at Debian or Ubuntu. It is local if its revision has a word that they don't
+// use, as `dch --local` adds to a rebuilt package.
 //
 // Sources: deb-control(5), deb-md5sums(5), deb-version(7), and PACKAGE_METADATA.md of GoogleContainerTools/distroless.
 
@@ -21,6 +21,8 @@ const (
 	dpkgInfo       = "var/lib/dpkg/info/"
 	distrolessInfo = "var/lib/dpkg/status.d/" // has a status file and a list of checksums for each package
 	dpkgSums       = ".md5sums"
+
+	sysvinitTeam = "<debian-init-diversity@chiark.greenend.org.uk>" // the only team of Debian's base system with a list elsewhere
 )
 
 var (
@@ -77,7 +79,7 @@ func (f *Files) addDpkgSums(db Database, name, path string) error {
 
 func dpkgPackage(r record) *pkg {
 	maintainer := r.get("Maintainer")
-	p := &pkg{name: r.get("Package"), official: strings.HasPrefix(maintainer, "Debian ") || isAddressAt(maintainer, dpkgDomains...)}
+	p := &pkg{name: r.get("Package"), official: strings.Contains(maintainer, sysvinitTeam) || isAddressAt(maintainer, dpkgDomains...)}
 	p.provides = []string{p.name} // any package may claim a virtual name
 
 	version := r.get("Version")

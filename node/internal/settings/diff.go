@@ -43,7 +43,7 @@ func linesOf(f file) listing {
 	for _, s := range sectionsOf(f) {
 		lines[s.name] = convert(split(s.value), func(text string) line { return line{text, text} })
 	}
-	for _, s := range sectionsOf(file{Notifications: f.Notifications}.withoutSecrets()) {
+	for _, s := range sectionsOf(file{Notifications: f.Notifications, Upstreams: f.Upstreams}.withoutSecrets()) {
 		for i, text := range split(s.value) {
 			lines[s.name][i].shown = text
 		}

@@ -165,7 +165,7 @@ func TestShownWebhook(t *testing.T) {
 	}
 	for _, path := range []string{
 		"/services/T000/B000/XXXXXXXX", "/hooks/xjqpwkzmrtbnvcdfghslyaeiou", "/hook?token=abc", "/api/webhooks/123456/abc", "/s3cr3t",
-		"/0c6a2f5e-8d1b-4c7a-9e3f-2b5d7f9a1c3e", "/hook;key=abc",
+		"/0c6a2f5e-8d1b-4c7a-9e3f-2b5d7f9a1c3e", "/hook;key=abc", "/hooks/qxkzjwmvbtrp",
 	} {
 		if got, want := shownWebhook("https://chat.example.org"+path), "https://chat.example.org/{hidden}"; got != want {
 			t.Errorf("the path %s is shown as %q, want %q", path, got, want)

@@ -76,8 +76,10 @@ func (p *planner) changeUpstreams() (effects []string) {
 		if old.Own && !next.Own {
 			effects = append(effects, fmt.Sprintf("tokens that are limited to some products may read the files of %s", next.Name))
 		}
-		if exists && seesMoreNames(old, next) {
-			effects = append(effects, fmt.Sprintf("%s may receive file names that were kept from it", next.Name))
+		seesPrivateNames := next.Own || len(next.Only) > 0
+		isNewServer := !exists || next.URL != old.URL
+		if isNewServer && seesPrivateNames || exists && seesMoreNames(old, next) {
+			effects = append(effects, fmt.Sprintf("%s may receive file names that it did not get before, including private ones", next.Name))
 		}
 	}
 	return effects

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/notify"
 	"symkeep/internal/sys/lazyre"
@@ -20,13 +21,21 @@ const hiddenPath = "{hidden}"
 // plainPath matches paths such as /api/v2/build-hooks, whose elements are too short and too regular to be generated secrets.
 var plainPath = lazyre.New(`^(/` + plainWord + `([-_.]` + plainWord + `){0,2})*/?$`)
 
-const plainWord = `([a-z]{1,13}\d{0,3}|\d{1,4})`
+const plainWord = `([a-z]{1,8}\d{0,3}|\d{1,4})`
 
-// withoutSecrets hides the webhook URLs that may contain a secret.
+// withoutSecrets hides the webhook URLs that may contain a secret, and the tokens in the URLs of upstreams.
 func (f file) withoutSecrets() file {
 	if f.Notifications != nil {
 		f.Notifications = new(convert(*f.Notifications, func(e notifyEntry) notifyEntry {
 			e.Webhook = shownWebhook(e.Webhook)
+			return e
+		}))
+	}
+	if f.Upstreams != nil {
+		f.Upstreams = new(convert(*f.Upstreams, func(e upstreamEntry) upstreamEntry {
+			if catalog.Upstream(e).HasTokenInURL() {
+				e.URL = access.Redact(e.URL)
+			}
 			return e
 		}))
 	}

@@ -96,7 +96,7 @@ func (s *Service) plan(k symid.Key, h hidden) plan {
 			c.skip = upstream.SkipPurged
 		}
 		byWildcard := c.skip == "" && k.Name == "" && len(srv.Only) > 0 // --only "*", which is typical of an inner server
-		if h.secrets && (srv.Secret != "" || byWildcard) || h.own && srv.Own || h.anonymous && srv.NeedsToken() {
+		if h.secrets && (srv.Secret != "" || srv.HasTokenInURL() || byWildcard) || h.own && srv.Own || h.anonymous && srv.NeedsToken() {
 			p.partial = p.partial || c.skip == ""
 			continue
 		}

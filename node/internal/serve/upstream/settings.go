@@ -62,6 +62,10 @@ func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, err
 	if u.SeesEveryUnknownName() && !isStored {
 		return u, errUnfiltered(u)
 	}
+	if u.HasTokenInURL() && !isStored {
+		return u, fmt.Errorf("upstream %s: the URL contains a token, which would be stored in the catalog and its backups: "+
+			"remove /t/TOKEN, and pass the token with --secret: %w", u.Name, catalog.ErrInvalid)
+	}
 	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
 		return u, fmt.Errorf("upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----): %w", u.Name, catalog.ErrInvalid)
 	}

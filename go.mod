@@ -27,7 +27,9 @@ require (
 	github.com/ianlancetaylor/demangle v0.0.0-20260724033716-83e58baca724
 	github.com/klauspost/compress v1.21.0
 	github.com/kljensen/snowball v0.10.0
+	github.com/knqyf263/go-rpmdb v0.1.2-0.20250519070707-7e39c901d1c4
 	github.com/minio/minio-go/v7 v7.4.1
+	github.com/opencontainers/image-spec v1.1.1
 	github.com/pierrec/lz4/v4 v4.2.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/procfs v0.22.0
@@ -53,15 +55,10 @@ require (
 	golang.org/x/text v0.45.0
 	golang.org/x/time v0.16.0
 	golang.org/x/tools v0.53.0
+	modernc.org/sqlite v1.64.0
 	pault.ag/go/debian v0.21.4
 	pgregory.net/rapid v1.3.0
 	software.sslmate.com/src/go-pkcs12 v0.8.0
-)
-
-require (
-	github.com/knqyf263/go-rpmdb v0.1.2-0.20250519070707-7e39c901d1c4
-	github.com/opencontainers/image-spec v1.1.1
-	modernc.org/sqlite v1.64.0
 )
 
 require (

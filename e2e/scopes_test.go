@@ -152,7 +152,10 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 }
 
 // ofOneCluster matches times, positions in the log, and addresses.
-var ofOneCluster = regexp.MustCompile(`<time.*?</time>|\d{4}-\d\d-\d\d([T ][\d:.]+)?|"\w*(index|terminal|lease)\w*":\d+|127\.0\.0\.1:\d+`)
+var ofOneCluster = regexp.MustCompile(lastUse + `|<time.*?</time>|\d{4}-\d\d-\d\d([T ][\d:.]+)?|"\w*(index|terminal|lease)\w*":\d+|127\.0\.0\.1:\d+`)
+
+// lastUse matches what a node records a few seconds after a download.
+const lastUse = `,"used":\d+|,"used_at":"[^"]*"|<td data-title="Last used".*?</td>|<th[^>]*>Last used</th>|<dt>Last used</dt><dd>.*?</dd>`
 
 func scopeToken(t *testing.T, n *node, args ...string) string {
 	return strings.TrimSpace(mustRun(t, 0, "", append([]string{"token", "create", "--server", n.url(), "someone"}, args...)...).stdout)

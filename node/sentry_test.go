@@ -240,9 +240,11 @@ func testSentryRefused(t *testing.T, nodes []*testNode) {
 	} {
 		u := &sentryUpload{t: t, nodes: nodes, product: "refused", files: []content{{"app", file}}}
 		u.send("not_found")
+		nodes[0].wantVersions("refused", 1) // the client has announced a file
 		if status, body := u.postList(); status != http.StatusBadRequest || !bytes.HasPrefix(body, []byte(`{"detail":`)) || !bytes.Contains(body, []byte(want)) {
 			t.Errorf("assemble = %d %s, want 400 with %q", status, body, want)
 		}
+		nodes[0].wantVersions("refused", 0)
 	}
 }
 

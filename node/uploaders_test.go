@@ -189,6 +189,12 @@ func (u *uploader) testBreakpadV2() {
 	u.send("PUT", put, http.Header{"Content-Encoding": {"deflate"}}, good.bytes, 400, "Content-Encoding")
 	u.send("PUT", put, http.Header{"Content-Encoding": {"br"}}, good.bytes, 415)
 	u.send("POST", complete, nil, completion, 409, "the file was never uploaded")
+	u.wantBlank(true)
+	u.send("PUT", put, nil, nil, 200)
+	u.wantBlank(false)
+	u.send("POST", complete, nil, completion, 400, "empty")
+	u.wantBlank(true)
+	u.sent++ // the node that has the empty file
 	u.send("PUT", put, nil, damaged(good).bytes, 200)
 	u.sent--                  // the same node replaces the file
 	var deflated bytes.Buffer // as symupload.exe sends it. Source: Breakpad, src/common/windows/http_upload.cc
@@ -210,6 +216,14 @@ func (u *uploader) testBreakpadV2() {
 	u.sent-- // the node that has the file
 	for range 2 {
 		u.send("POST", complete, nil, completion, 422, "error SYM-RECORD: lib97.so.sym: ", "failed: SYM-RECORD")
+	}
+}
+
+// wantBlank checks whether the newest package counts as a gap.
+func (u *uploader) wantBlank(want bool) {
+	u.t.Helper()
+	if p := u.newest(); p.IsBlank() != want {
+		u.t.Errorf("newest package = %+v, want IsBlank %t", p, want)
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 func packageCommand(env Env) *cobra.Command {
 	return Group("package", "inspect, pin and delete pushed packages",
 		packageList(env), packageShow(env), packageDelete(env),
-		packageUndelete(env), packageRetry(env),
+		packageUndelete(env), packageDiscard(env), packageRetry(env),
 		packagePin(env), packageUnpin(env), packagePurge(env))
 }
 

@@ -34,7 +34,8 @@ func (c DeletePackage) apply(s *state) (any, error) {
 		}
 	case catalog.StateOpen:
 		left := time.Duration(max(0, r.Lease-s.head.Clock)) * time.Millisecond
-		return nil, fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues: %w", c.Package, left.Round(time.Second), catalog.ErrConflict)
+		return nil, fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`: %[3]w",
+			c.Package, left.Round(time.Second), catalog.ErrConflict)
 	default:
 		return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be deleted: %w", c.Package, r.State, catalog.ErrConflict)
 	}
@@ -51,6 +52,28 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	if c.Rules == "" || r.Previous != catalog.StateGood { // the retention of a rerun must not turn an old commit red
 		s.notifyStatus(r, c.At)
 	}
+	return nil, nil
+}
+
+func (c DiscardPackage) apply(s *state) (any, error) {
+	r, err := s.row(c.Package)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkWho(c.By, c.Reason); err != nil {
+		return nil, err
+	}
+	switch {
+	case r.Discarded:
+		return nil, nil
+	case r.State == catalog.StateOpen:
+		s.expire(r)
+	case r.State != catalog.StateExpired:
+		return nil, fmt.Errorf("package %s is %s; only an unfinished push can be discarded, so delete it instead: %w", r.ID, r.State, catalog.ErrConflict)
+	}
+	r.Discarded, r.Reason = true, who("discarded", c.By, c.Reason)
+	s.putPackage(r)
+	s.emitPackage(PackageExpired, r.ID)
 	return nil, nil
 }
 

@@ -28,7 +28,7 @@ func (c OpenPackage) apply(s *state) (any, error) {
 		ID: c.ID, IdempotencyKey: c.IdempotencyKey, Product: c.Product, Version: c.Version, Labels: c.Labels,
 		Comment: c.Comment, State: catalog.StateOpen, OpenedIndex: s.index, OpenedAt: c.At,
 		Lease: s.head.Clock + catalog.ClusterTime(c.LeaseMillis), Policy: catalog.PolicyOf(c.Policy).Ref(), Origin: c.Origin,
-		Sources: c.Sources,
+		Sources: c.Sources, Incoming: c.Incoming,
 	}}
 	s.putPackage(r)
 	s.emitPackage(PackageOpened, r.ID)
@@ -167,10 +167,32 @@ func (c AddFiles) apply(s *state) (any, error) {
 		seen[f.SHA256] = true
 	}
 	s.leaveRoomForReports(c.Files)
-	r.Files = max(r.Files, c.First+len(c.Files))
+	wasBlank := r.IsBlank()
+	if c.First+len(c.Files) > r.Files {
+		r.NoBinary = c.NoBinary && (r.Files == 0 || r.NoBinary)
+		r.Files = c.First + len(c.Files)
+	}
 	value.Files = r.Files
-	s.putPackage(r)
+	s.putOpenPackage(r, wasBlank)
 	return value, nil
+}
+
+func (c MarkIncoming) apply(s *state) (any, error) {
+	r, err := s.openRow(c.Package)
+	if err != nil {
+		return nil, err
+	}
+	wasBlank := r.IsBlank()
+	r.Incoming = c.Incoming
+	s.putOpenPackage(r, wasBlank)
+	return nil, nil
+}
+
+func (s *state) putOpenPackage(r *schema.PackageRow, wasBlank bool) {
+	s.putPackage(r)
+	if r.IsBlank() != wasBlank {
+		s.emitPackage(PackageListed, r.ID)
+	}
 }
 
 // check compares the rows listed already and looks at the new ones.
@@ -237,6 +259,7 @@ func (c CommitPackage) apply(s *state) (any, error) {
 		return value, err
 	}
 	r.State, r.CommittedIndex, r.CommittedAt, r.Lease = catalog.StateCommitted, s.index, c.At, 0
+	r.NoBinary, r.Incoming = false, false
 	s.putPackage(r)
 	s.emitPackage(PackageCommitted, r.ID)
 	value.State = r.State

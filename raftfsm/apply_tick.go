@@ -66,10 +66,16 @@ func (s *state) mustRow(id catalog.PackageID) *schema.PackageRow {
 
 func (s *state) expireLease(id catalog.PackageID, reason string) {
 	r := s.mustRow(id)
-	r.State, r.Terminal, r.Lease = catalog.StateExpired, s.head.Clock, 0
-	r.Reason, r.AtOnce = reason, !s.legacy.keepsExpiredBlobs
+	s.expire(r)
+	r.Reason = reason
 	s.putPackage(r)
 	s.emitPackage(PackageExpired, id)
+}
+
+// expire changes the row of an open package, without storing it.
+func (s *state) expire(r *schema.PackageRow) {
+	r.State, r.Terminal, r.Lease = catalog.StateExpired, s.head.Clock, 0
+	r.AtOnce = !s.legacy.keepsExpiredBlobs
 }
 
 // expireClaim ends the claim of a validator that fell silent, and reports whether

@@ -34,7 +34,7 @@ var kinds = map[byte]Command{
 	14: ClearAlarm{}, 15: FreezeRetiring{},
 	16: OpenPackage{}, 17: AddFiles{}, 18: RenewLease{}, 19: CommitPackage{}, 20: DeletePackage{},
 	21: UndeletePackage{}, 22: RetryPackage{}, 23: PinPackage{}, 24: PurgePackage{}, 25: MarkPackagesUsed{},
-	26: PutRounds{}, 31: MarkShare{},
+	26: PutRounds{}, 27: MarkIncoming{}, 28: DiscardPackage{}, 31: MarkShare{},
 	32: PutReceipts{}, 33: DropHolders{}, 34: RetireBlobs{}, 35: Sweep{},
 	48: ClaimValidation{}, 49: RenewClaim{}, 50: ReleaseClaim{}, 51: AddKeys{}, 52: AddFindings{},
 	53: RecordVerdict{}, 54: AddFindingLists{}, 55: RestoreKeys{}, 56: addCompactKeys{},

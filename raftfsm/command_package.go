@@ -24,10 +24,11 @@ type OpenPackage struct {
 	Policy         *catalog.Policy   `json:"policy,omitempty"` // asked for by the push
 	Origin         *catalog.Origin   `json:"origin,omitempty"` // who pushes
 
-	Sources catalog.SourceReport `json:"source_report,omitzero"` // level 20
+	Sources  catalog.SourceReport `json:"source_report,omitzero"` // level 20
+	Incoming bool                 `json:"incoming,omitempty"`     // as in catalog.Package; level 20
 }
 
-func (c OpenPackage) needsRaise() bool { return c.Sources != catalog.SourceReport{} }
+func (c OpenPackage) needsRaise() bool { return c.Sources != catalog.SourceReport{} || c.Incoming }
 
 // AddFiles lists files First, First+1 and so on of an open package and takes a
 // reference on each blob. Rows that are listed already must be the same, else
@@ -39,7 +40,11 @@ type AddFiles struct {
 	Files   []FileEntry       `json:"files"`
 
 	LimitedTo catalog.Limit `json:"limited_to,omitempty"` // of the token that sent the request
+
+	NoBinary bool `json:"no_binary,omitempty"` // none of Files can be a binary or a debug file; level 20
 }
+
+func (c AddFiles) needsRaise() bool { return c.NoBinary }
 
 // A FileEntry is what the agent says of one file.
 type FileEntry struct {
@@ -60,6 +65,24 @@ type RenewLease struct {
 	Package     catalog.PackageID `json:"package"`
 	LeaseMillis int64             `json:"lease_millis"`
 }
+
+// MarkIncoming sets catalog.Package.Incoming of an open package.
+type MarkIncoming struct {
+	Package  catalog.PackageID `json:"package"`
+	Incoming bool              `json:"incoming"`
+}
+
+func (MarkIncoming) needsRaise() bool { return true }
+
+// DiscardPackage makes an open package expire now, and marks it as discarded. It also marks one that has expired already. In other
+// states it is refused with ErrConflict.
+type DiscardPackage struct {
+	Package catalog.PackageID `json:"package"`
+	By      string            `json:"by,omitempty"`
+	Reason  string            `json:"reason,omitempty"`
+}
+
+func (DiscardPackage) needsRaise() bool { return true }
 
 // CommitPackage ends the upload. It is refused with ErrConflict if the lease ran
 // out or another number of files is listed, and with ErrUnavailable if a blob has

@@ -171,6 +171,7 @@ func TestCommandGolden(t *testing.T) {
 		"-level20":           {sampleUpdateOwner},
 		"-level20-upstreams": {raftfsm.ChangePublicNames{Add: []string{"nvoglv64"}, Remove: []string{"app"}}},
 		"-level20-settings":  {sampleReplaceSettings},
+		"-level20-pushes":    samplesUnfinished,
 		"-level20-releases":  samplesInheritance,
 	} {
 		for _, c := range commands {

@@ -11,6 +11,7 @@ type EventType string
 // Types of change.
 const (
 	PackageOpened    EventType = "package-opened"
+	PackageListed    EventType = "package-listed"    // catalog.Package.IsBlank has changed while it is open
 	PackageCommitted EventType = "package-committed" // also when it goes back to the queue
 	PackageClaimed   EventType = "package-claimed"
 	PackageVerdict   EventType = "package-verdict"

@@ -24,7 +24,7 @@
 #   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
 #   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also Node.js, and older SDKs in CACHE/dotnet-sdk-VERSION; wants node
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
-#   compilers  g++, MinGW and rustc, whose debug information tests read, and patchelf; wants debuggers and clients
+#   compilers  g++, MinGW and rustc, whose debug information tests read, patchelf and osslsigncode; wants debuggers and clients
 #   toolchains current compilers, linkers and build systems in CACHE/toolchains; needs micromamba. Delete that directory to update them
 #   sweep      detached debug files of C and C++ programs, and libraries in CACHE/npm; wants node
 #   stacktexts g++, the JDK, glog and Abseil, which print stacks that tests read; with micromamba also the Dart SDK in CACHE/dart
@@ -88,7 +88,7 @@ commands() {
 	kits) echo "cmake make ninja gcc" ;;
 	symupload) echo "g++" ;;
 	stacktexts) echo "g++ java pkg-config" ;;
-	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf" ;;
+	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf osslsigncode" ;;
 	truth | sweep | openid | profiler | causes | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
 	toolchains) ;; # see beyond_apt
 	images) echo "buildah debootstrap dpkg-deb" ;;
@@ -122,7 +122,7 @@ packages() {
 	perf) echo "linux-perf lz4 g++" ;;
 	kits) echo "cmake make ninja-build gcc libc6-dev" ;;
 	symupload) echo "g++" ;;
-	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc patchelf" ;;
+	compilers) echo "g++ gcc-mingw-w64-x86-64-win32 rustc patchelf osslsigncode" ;;
 	stacktexts) echo "g++ default-jdk-headless pkgconf libgoogle-glog-dev libabsl-dev" ;;
 	causes) echo "chromium libc++-$LLVM-dev libc++abi-$LLVM-dev zlib1g-dev" ;;
 	planted) echo "nlohmann-json3-dev libfmt-dev libboost-dev qtbase5-dev libpython3.11-dev libpython3.11-dbg" \

@@ -30,6 +30,7 @@ var acceptsPushOnly = map[string]bool{
 	"POST /api/v1/packages/*/delete":   false,
 	"POST /api/v1/packages/*/purge":    false,
 	"POST /api/v1/packages/*/unpin":    false,
+	"POST /api/v1/packages/*/discard":  false,
 	"POST /api/v1/packages/*/undelete": false,
 	"POST /api/v1/releases/accept":     false,
 	"POST /api/v1/releases/withdraw":   false,

@@ -26,6 +26,7 @@ POST /api/v1/packages/*/lease             pusher    refusal
 POST /api/v1/packages/plan                reader    refusal
 POST /api/v1/packages/*/delete            pusher    body
 POST /api/v1/packages/*/purge             pusher    body
+POST /api/v1/packages/*/discard           pusher    body
 POST /api/v1/packages/*/pin               pusher    body
 POST /api/v1/packages/*/unpin             pusher    request
 POST /api/v1/packages/*/undelete          pusher    request

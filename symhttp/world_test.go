@@ -467,6 +467,10 @@ func (w *world) UndeletePackage(_ context.Context, id catalog.PackageID) error {
 	return w.called("undelete %s", id)
 }
 
+func (w *world) DiscardPackage(_ context.Context, id catalog.PackageID, r api.DeleteRequest) error {
+	return w.called("discard %s %s", id, r.Reason)
+}
+
 func (w *world) RetryPackage(_ context.Context, id catalog.PackageID) error {
 	return w.called("retry %s", id)
 }

@@ -54,6 +54,7 @@ var requiredArguments = map[string]string{
 	"package delete":          "01JD3Z8QGQ4T6V2W8XN5RAYE7B",
 	"package pin":             "01JD3Z8QGQ4T6V2W8XN5RAYE7B",
 	"package purge":           "01JD3Z8QGQ4T6V2W8XN5RAYE7B --yes",
+	"package discard":         "01JD3Z8QGQ4T6V2W8XN5RAYE7B",
 	"package retry":           "01JD3Z8QGQ4T6V2W8XN5RAYE7B",
 	"package show":            "01JD3Z8QGQ4T6V2W8XN5RAYE7B",
 	"package undelete":        "01JD3Z8QGQ4T6V2W8XN5RAYE7B",

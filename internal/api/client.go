@@ -165,7 +165,7 @@ func (c *Client) Delete(ctx context.Context, id catalog.PackageID, r DeleteReque
 }
 
 // Discard ends an unfinished push, so that its version no longer waits for it.
-func (c *Client) Discard(ctx context.Context, id catalog.PackageID, r DiscardRequest) error {
+func (c *Client) Discard(ctx context.Context, id catalog.PackageID, r DeleteRequest) error {
 	_, err := c.call(ctx, "POST", packagePath(id, "/discard"), r, nil)
 	return err
 }

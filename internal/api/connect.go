@@ -143,6 +143,9 @@ const (
 // HeaderWithheld tells a client why a debugger's request was refused, if symbols are otherwise open to it.
 const HeaderWithheld = upstream.HeaderWithheld
 
+// MaxDebuggerRequests is how many requests from one address a node keeps for DebuggerRequests.
+const MaxDebuggerRequests = 50
+
 // DebuggerRequests returns the latest requests of debuggers on this machine, latest first.
 func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
 	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests")

@@ -68,7 +68,7 @@ type FindResponse struct {
 	Found []FoundFile `json:"found"` // the served file, a few others, and then those of the releases in In
 
 	In   *Occurrences    `json:"contained_in,omitempty"` // missing if no good package has the key
-	Code *CodeComparison `json:"code,omitempty"`         // set if the query has a local binary, and a package has its key
+	Code *CodeComparison `json:"code,omitempty"`         // set if the query describes a local binary
 
 	Answer  Answer        `json:"answer,omitempty"`
 	Text    string        `json:"text,omitempty"` // the answer as a sentence

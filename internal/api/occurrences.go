@@ -18,9 +18,9 @@ type Occurrences struct {
 // Builds returns the number of all good packages with the file.
 func (o Occurrences) Builds() int { return len(o.Releases) + o.OtherBuilds }
 
-// A LocalFile describes the content of a binary, or of one architecture in a universal binary.
+// A LocalFile describes the content of a binary.
 type LocalFile struct {
-	SHA256      catalog.Digest `json:"sha256"`
+	SHA256      catalog.Digest `json:"sha256"`                // of the whole file
 	Fingerprint string         `json:"fingerprint,omitempty"` // hashes of its code, as `symkeep find` computes them
 }
 
@@ -37,7 +37,7 @@ const (
 
 // A CodeComparison compares a local binary with the pushed files that have its key.
 type CodeComparison struct {
-	Match  CodeMatch      `json:"match"`
+	Match  CodeMatch      `json:"match"`                  // whether the code is the same
 	Text   string         `json:"text"`                   // the result as a sentence
 	Pushed catalog.Digest `json:"pushed_sha256,omitzero"` // of the file that matches
 	Local  LocalFile      `json:"local"`                  // as in the query

@@ -222,12 +222,6 @@ type DeleteRequest struct {
 	UnlessProtected bool `json:"unless_protected,omitempty"`
 }
 
-// DiscardRequest is POST /api/v1/packages/ID/discard.
-type DiscardRequest struct {
-	By     string `json:"by,omitempty"`
-	Reason string `json:"reason,omitempty"`
-}
-
 // KeyPaths returns every lookup path of keys, in order. A name that has keys in two spellings is
 // shown as the file has it.
 func KeyPaths(keys []symid.Key) []string {

@@ -32,6 +32,7 @@ var phrases = map[string]phrase{
 	audit.ActionDownload:                          {"download", "downloaded", "symbols", ""},
 	"retention delete":                            {"delete", "deleted", "a package", ""},
 	"POST /api/v1/packages/*/delete":              {"delete", "deleted", "a package", ""},
+	"POST /api/v1/packages/*/discard":             {"discard", "discarded", "an unfinished push", ""},
 	"POST /api/v1/packages/*/undelete":            {"restore", "restored", "a package", ""},
 	"POST /api/v1/packages/*/purge":               {"purge", "purged", "a package", ""},
 	"POST /api/v1/packages/*/pin":                 {"pin", "pinned", "a package", ""},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render"
 )
 
 // A connectTest shows whether requests of the visitor's debugger arrive.
@@ -48,6 +49,9 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 			request.Link = keyPath(q.Path)
 		}
 		t.Rows = append(t.Rows, []Cell{at, answerOf(q), request, text(q.Client), text(q.Node)})
+	}
+	if len(t.Rows) >= api.MaxDebuggerRequests {
+		t.Caption += ": only the latest " + render.Number(api.MaxDebuggerRequests) + " of each node"
 	}
 	test := &connectTest{Running: true, From: got.From, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests), Problem: latestProblem(got.Requests)}
 	return test, t, nil

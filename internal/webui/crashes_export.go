@@ -3,6 +3,7 @@ package webui
 import (
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"html/template"
 	"slices"
 	"strings"
@@ -39,6 +40,46 @@ func crashExports(all api.CrashGroups) ([]embeddedExport, error) {
 		{"Individual crashes", "CSV", "symkeep-crashes.csv", dataURL("text/csv", filesCSV)},
 		{"Full results", "JSON", "symkeep-crash-groups.json", dataURL("application/json", fullJSON)},
 	}, nil
+}
+
+// stackExports returns the frames of one crash as a spreadsheet, and the same JSON that `symkeep symbolicate --json` prints for it.
+func stackExports(stacks api.Stacks) ([]embeddedExport, error) {
+	framesCSV, err := frameTable(stacks).writeCSV()
+	if err != nil {
+		return nil, err
+	}
+	fullJSON, err := json.Marshal(stacks)
+	if err != nil {
+		return nil, err
+	}
+	return []embeddedExport{
+		{"Stack traces", "CSV", "symkeep-stack-traces.csv", dataURL("text/csv", framesCSV)},
+		{"Full results", "JSON", "symkeep-crash.json", dataURL("application/json", fullJSON)},
+	}, nil
+}
+
+// frameTable has a row for each frame of each thread, and for each call that was inlined into it.
+func frameTable(stacks api.Stacks) *Table {
+	t := &Table{Columns: []string{"Thread", "Frame", "Crashed", "Function", "File", "Line", "Inlined", "Module", "Offset", "Found by", "Uncertain because"}}
+	yes := map[bool]string{true: "yes"}
+	for no, thread := range stacks.Threads {
+		crashed := stacks.Crashing != nil && stacks.Crashing.Index == no
+		for _, f := range thread.Frames {
+			offset := f.Offset
+			if f.ModuleOffset != nil {
+				offset = *f.ModuleOffset
+			}
+			for i, place := range append(slices.Clone(f.Inlines), f.Place) {
+				line := Cell{Unknown: true}
+				if place.Line > 0 {
+					line = number(int(place.Line))
+				}
+				cells := spreadsheetCells(yes[crashed], place.Function, place.File, yes[i < len(f.Inlines)], f.Module, fmt.Sprintf("%#x", uint64(offset)), string(f.Trust), f.Guess)
+				t.Rows = append(t.Rows, slices.Concat([]Cell{number(no), number(f.Frame)}, cells[:3], []Cell{line}, cells[3:]))
+			}
+		}
+	}
+	return t
 }
 
 func dataURL(mediaType string, content []byte) template.URL {

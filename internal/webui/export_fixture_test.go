@@ -182,3 +182,12 @@ func exportCrashes() api.CrashGroups {
 
 // connectTestTime is when the Connect test in exportPages starts. It is in the future, so that the test has not ended.
 var connectTestTime = time.UnixMilli(4102444800000)
+
+func exportStacks() api.Stacks {
+	stack := api.Stack{Frames: []api.Frame{
+		{Trust: "context", Module: "app", ModuleOffset: new(api.Hex(0x12)), Place: api.Place{Function: "main", File: "app.c", Line: 9},
+			Inlines: []api.Place{{Function: "check", File: "check.h", Line: 3}}},
+		{Frame: 1, Trust: "scan", Offset: 0x7f00, Guess: "reason"},
+	}}
+	return api.Stacks{Crashing: &api.CrashingThread{Index: 1, Stack: stack}, Threads: []api.Stack{stack, stack}}
+}

@@ -93,7 +93,11 @@ func (l *exportListing) addCrashes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range exports {
+	ofOne, err := stackExports(exportStacks())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range append(exports, ofOne...) {
 		_, encoded, _ := strings.Cut(string(e.URL), ",")
 		content, _ := base64.StdEncoding.DecodeString(encoded)
 		fmt.Fprintf(l, "== %s\n%s\n\n", e.FileName, strings.TrimSpace(withUnixLines(string(content))))

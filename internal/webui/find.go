@@ -36,6 +36,7 @@ type findView struct {
 	Posted   bool        // the page answers a form, and not its own address
 	Improved []string    // modules that have more files than when the dump was unwound
 	Choice   buildChoice // fills in the form for files, if the visitor has to send them again
+	stacks   *api.Stacks // of Crash, for its exports
 	Result   *findResult
 	Prepare  preparation
 	Guides   []guide // for the debuggers that probably use the file
@@ -58,6 +59,9 @@ type findResult struct {
 	Module    string   // name of the file, if the result is about one key
 	Upstreams []string // what each upstream does for the modules of a dump
 	key       string   // one of the keys
+
+	In   *occurrencesView    // if the result is about one file
+	Code *api.CodeComparison // if that is a binary that the visitor has uploaded
 }
 
 // Builds returns the address of the page with all builds of the module.
@@ -81,10 +85,16 @@ func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, erro
 	v := findView{sourcesDenied: r.who.NoSources}
 	p := &Page{Title: "Find a symbol", Template: "find", Scripts: []string{"files.js", "crashes.js"}}
 	err := fill(&v, p)
+	if err == nil {
+		err = u.addContaining(r, &v, p)
+	}
 	if errors.Is(err, catalog.ErrInvalid) {
 		v.Problem, p.Status, err = sentence(message(err)), http.StatusBadRequest, nil
 	} else if err != nil && isForVisitor(err) && !r.exporting() { // the form keeps its input
 		v.Problem, p.Status, err = sentence(message(err)), statusOf(err), nil
+	}
+	if v.stacks != nil && err == nil {
+		p.Embedded, err = stackExports(*v.stacks)
 	}
 	if v.Result != nil && err == nil {
 		var s server
@@ -148,6 +158,7 @@ func (v *findView) show(found api.FileStacks, l fileLink, choice buildChoice, p 
 	if found.Stacks == nil {
 		return
 	}
+	v.stacks = found.Stacks
 	v.Crash = newCrashView(*found.Stacks)
 	v.Crash.SourcesDenied = v.sourcesDenied
 	v.Crash.Choice = newBuildForm(l, *found.Stacks, choice)

@@ -170,6 +170,9 @@ func (l fileLink) encode() string {
 		if q.Name != "" {
 			line("n", q.Name)
 		}
+		if q.Local != (api.LocalFile{}) {
+			line("H", q.Local.SHA256.String()+" "+q.Local.Fingerprint)
+		}
 	}
 	if l.Crash != nil {
 		crash, _ := json.Marshal(l.Crash) // its types have no errors
@@ -263,6 +266,14 @@ func (l *fileLink) add(kind, text string) bool {
 			return false
 		}
 		s.Queries[len(s.Queries)-1].Name = text
+		return true
+	case "H":
+		sum, fingerprint, _ := strings.Cut(text, " ")
+		digest, err := catalog.ParseDigest(sum)
+		if err != nil || s.Modules != nil || len(s.Queries) == 0 {
+			return false
+		}
+		s.Queries[len(s.Queries)-1].Local = api.LocalFile{SHA256: digest, Fingerprint: fingerprint}
 		return true
 	}
 	if len(s.Modules) == 0 {

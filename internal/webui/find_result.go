@@ -107,6 +107,7 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 			r.What = lackingHeadline(lacking[0].Key)
 		}
 	}
+	r.describeFile(rep)
 	return r, []*Table{lookupTable("keys", "Symbol files", "Key", slices.Concat(lacking, served))}
 }
 
@@ -130,6 +131,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 	if a.Answer == api.AnswerUpstream {
 		r.Why = sentence(a.Text)
 	}
+	r.In = newOccurrencesView(a.In)
 	var tables []*Table
 	if parts := strings.Split(a.Query, "/"); len(parts) > 2 && !slices.Contains(parts, "buildid") {
 		r.Module = l.Name
@@ -138,8 +140,8 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 		r.Module = symid.BaseName(a.Found[0].Path)
 		t := &Table{ID: "files", Caption: "Files with this key", Columns: []string{"File", "State", "Package", "Verdict", "Nodes", "Finding"}}
 		for i, f := range a.Found {
-			if i > 0 && f.Digest == a.Found[i-1].Digest && f.Path == a.Found[i-1].Path && f.Candidate.Package == a.Found[i-1].Candidate.Package {
-				continue // several keys of one id may lead to the same file
+			if render.IsCopyOfServed(a, f) || isListed(a.Found[:i], f) {
+				continue // another table lists all packages, and several keys of one id may lead to the same file
 			}
 			st := state(f.Candidate.State)
 			if f.Served {
@@ -161,6 +163,12 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 		tables = append(tables, t)
 	}
 	return r, tables
+}
+
+func isListed(found []api.FoundFile, f api.FoundFile) bool {
+	return slices.ContainsFunc(found, func(other api.FoundFile) bool {
+		return other.Path == f.Path && other.Candidate.Package == f.Candidate.Package
+	})
 }
 
 // note replaces the result for a served program if it was pushed without a PDB that it needs.

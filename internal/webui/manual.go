@@ -3,6 +3,7 @@ package webui
 import (
 	"cmp"
 	"io/fs"
+	"math"
 	"net/http"
 	"path"
 	"sync"
@@ -23,6 +24,7 @@ type manualView struct {
 	Groups  []manual.Group
 	Query   string
 	Results []manual.Result
+	List    *Table // has the links to the other pages of results
 }
 
 // showManual sends a page or picture from the manual. It requires no login, because the manual explains how to get one.
@@ -46,12 +48,14 @@ func (u *UI) manualPage(r request) (*Page, error) {
 	if page == nil {
 		return u.unknown(r)
 	}
-	v := manualView{Groups: m.Groups, Query: r.param("q")}
+	v := manualView{Groups: m.Groups, Query: r.param("q"), List: new(Table)}
 	if v.Query == "" {
 		v.Page = *page
 	} else {
 		v.Title = "Search the manual"
-		v.Results = m.Search(v.Query, searchRows)
+		v.List.ID = "results"
+		all := m.Search(v.Query, math.MaxInt)
+		v.Results, err = pageOf(r, v.List, all, searchRows, len(all))
 	}
-	return &Page{Title: v.Title, Template: "manual", Content: v}, nil
+	return &Page{Title: v.Title, Template: "manual", Content: v}, err
 }

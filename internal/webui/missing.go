@@ -48,6 +48,9 @@ func (u *UI) missing(r request) (*Page, error) {
 		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}
 	tables := missingTables(r, m)
+	if others := tables[1]; v.More > 0 { // they come last
+		others.Empty, others.HasExportRows = "None are on this page.", true
+	}
 	if v.Nameless {
 		tables[0].Empty = "None of the missing files are known to be yours, but the unknown modules below might be."
 	}

@@ -72,3 +72,58 @@ func (u *UI) packagesContaining(r request, in *api.Occurrences) (all []catalog.P
 		}
 	}
 }
+
+// An occurrencesView says which releases contain the file that the visitor has looked up.
+type occurrencesView struct {
+	Releases    []Link
+	OtherBuilds string // empty if there are none
+	All         string // address of the list of all packages with the file
+
+	contains string // as in api.Occurrences
+}
+
+func newOccurrencesView(in *api.Occurrences) *occurrencesView {
+	if in == nil {
+		return nil
+	}
+	v := &occurrencesView{Releases: releaseLinks(in, api.MaxListedReleases), All: containingPath(in), contains: in.Contains}
+	if in.OtherBuilds > 0 {
+		v.OtherBuilds = render.OtherBuilds(in)
+	}
+	return v
+}
+
+// describeFile adds the releases and the comparison of the code if a report is about one file.
+func (r *findResult) describeFile(rep api.FileReport) {
+	for _, k := range rep.Keys {
+		if !render.HasComparison(k.FindResponse) {
+			continue
+		}
+		if r.Code == nil || r.CodeMark() == "good" || k.Code.Match == api.CodeDifferent { // the worst part of a universal binary counts
+			r.Code, r.In = k.Code, newOccurrencesView(k.In)
+		}
+	}
+	isElsewhere := func(k api.KeyAnswer) bool { return !render.SameOccurrences(k.In, rep.Keys[0].In) }
+	if r.In == nil && len(rep.Keys) > 0 && !slices.ContainsFunc(rep.Keys, isElsewhere) {
+		r.In = newOccurrencesView(rep.Keys[0].In)
+	}
+	if r.Code != nil && r.Code.Match == api.CodeDifferent && r.Mark == "good" {
+		r.Mark, r.What, r.Next = "warn", "This server has symbols for this ID.", "They may not describe the changed code."
+	}
+}
+
+var codeMarks = map[api.CodeMatch]string{api.CodeIdentical: "good", api.CodeSame: "good", api.CodeUnknown: "warn", api.CodeDifferent: "bad"}
+
+// CodeMark returns the color for the comparison of the code.
+func (r findResult) CodeMark() string { return codeMarks[r.Code.Match] }
+
+// addContaining adds the table of all good packages with the file of a result.
+func (u *UI) addContaining(r request, v *findView, p *Page) error {
+	if v.Result == nil || v.Result.In == nil {
+		return nil
+	}
+	t := newPackageTable("packages", "Packages with this file")
+	p.Tables = append(p.Tables, t)
+	_, err := u.listPackages(r, t, api.PackagesQuery{Contains: v.Result.In.contains, State: catalog.StateGood, Limit: searchRows})
+	return err
+}

@@ -40,6 +40,11 @@ func (v packageView) Running() bool {
 // CanDelete reports whether the package can be deleted.
 func (v packageView) CanDelete() bool { return api.ChangeDelete.Affects(v.Package) }
 
+// CanDiscard reports whether the package is an unfinished push that is still open, or a gap.
+func (v packageView) CanDiscard() bool {
+	return v.State == catalog.StateOpen || v.State == catalog.StateExpired && !v.IsBlank()
+}
+
 // CanUndelete reports whether the package is deleted and can be restored.
 func (v packageView) CanUndelete() bool { return api.ChangeUndelete.Affects(v.Package) }
 
@@ -205,6 +210,11 @@ func (u *UI) deletePackage(r request) (outcome, error) {
 		o.Undo = undeleteForm([]string{string(id)})
 	}
 	return o, err
+}
+
+func (u *UI) discardPackage(r request) (outcome, error) {
+	id, o := onPackage(r, "Discarded the unfinished push.")
+	return o, u.api.Discard(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")})
 }
 
 func (u *UI) undeletePackage(r request) (outcome, error) {

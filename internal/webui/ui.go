@@ -81,6 +81,7 @@ func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
 	for pattern, f := range map[string]actionFunc{
 		"POST /ui/cluster/alarms/clear":     u.clearAlarms,
 		"POST /ui/packages/{id}/delete":     u.deletePackage,
+		"POST /ui/packages/{id}/discard":    u.discardPackage,
 		"POST /ui/packages/{id}/undelete":   u.undeletePackage,
 		"POST /ui/packages/{id}/accept":     u.acceptAndRetry,
 		"POST /ui/packages/{id}/retry":      u.retryPackage,

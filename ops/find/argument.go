@@ -88,7 +88,7 @@ func subjectOfFile(path string) (dumps.Subject, error) {
 	if err != nil {
 		return dumps.Subject{}, err
 	}
-	return dumps.Read(f, fi.Size(), path)
+	return dumps.ReadToCompare(f, fi.Size(), path)
 }
 
 // hasLongID reports whether a query is a lookup path whose id is too long to be a date or a

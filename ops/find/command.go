@@ -23,11 +23,11 @@ func Command(env ops.Env) *cobra.Command {
 		Use:   "find KEY|ID|URL|FILE|DUMP|LOG|FOLDER...",
 		Short: "check whether symbols are available, and explain why if they are not",
 		Long: "Find out why a debugger cannot load symbols. If the file is available, the command shows which\n" +
-			"package provides it and which nodes store it. Otherwise, it explains why and what to do, and\n" +
-			"lists near matches such as other builds of the same file.\n\n" +
+			"pinned releases contain it and which package provides it. Otherwise, it explains why and what to\n" +
+			"do, and lists near matches such as other builds of the same file.\n\n" +
 			"You can look up:\n" +
 			"  KEY     the path that a debugger requests, such as app.pdb/ID/app.pdb\n" +
-			"  ID      a build ID, UUID, GUID, debug ID or code ID in hexadecimal\n" +
+			"  ID      a build ID, UUID, GUID, debug ID, code ID or SHA-256 in hexadecimal\n" +
 			"  URL     a URL copied from a debugger log\n" +
 			"  FILE    a local binary or symbol file\n" +
 			"  DUMP    a minidump, an ELF core dump, or all or part of an Apple crash report (.ips, .crash)\n" +
@@ -35,6 +35,8 @@ func Command(env ops.Env) *cobra.Command {
 			"  FOLDER  a directory containing any of these files\n\n" +
 			"Files are read locally, and can be compressed or inside archives. Quoted patterns such as\n" +
 			"'build/**/*.pdb' also work. With several files, the output has one row per file.\n\n" +
+			"For a local binary, the output says whether its code is what was pushed under its ID. A stripped\n" +
+			"or signed copy has the same code, and a patched one does not. This doesn't affect the exit status.\n\n" +
 			"For a crash dump, the output has one row per module. With --verbose or when piped, it shows the\n" +
 			"status of the binary, the debug info and the Breakpad symbols separately. Debuggers need the\n" +
 			"first two, and minidump_stackwalk needs the third.\n\n" +
@@ -54,6 +56,7 @@ func Command(env ops.Env) *cobra.Command {
 			if cmd.Flags().Changed("as") && f.as == "" { // as from an unset shell variable
 				return ops.Usage("--as is empty: expected a token ID or label")
 			}
+			defer f.servers.KeepConnections()()
 			if f.namesFiles(args) {
 				return f.runFiles(cmd.Context(), args)
 			}
@@ -158,7 +161,8 @@ func (f *search) findPart(ctx context.Context, c *api.Client, queries []api.Find
 	if f.as != "" {
 		return c.FindAs(ctx, f.as, queries)
 	}
-	if len(queries) > 1 {
+	isPlain := len(queries) == 1 && queries[0].Local == api.LocalFile{}
+	if !isPlain {
 		return c.FindAll(ctx, queries)
 	}
 	answer, err := c.Find(ctx, queries[0])

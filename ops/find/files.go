@@ -58,10 +58,17 @@ func isPacked(file walk.File) bool {
 // maxCached bounds the answers that a survey remembers. Dumps share most of their modules.
 const maxCached = 20_000
 
+// maxWaiting bounds the files that a survey has read but not reported.
+const maxWaiting = 200
+
 // A survey looks up the keys of many files, and has one row for each.
 type survey struct {
 	*search
 	answers map[api.FindQuery]api.FindResponse
+
+	// Files wait until their keys fill a request.
+	waiting []surveyed
+	unasked []api.FindQuery
 
 	rows            [][]string
 	lacking, vendor map[string]render.Lookup // by name
@@ -69,12 +76,19 @@ type survey struct {
 	behind          string
 	last            api.FileReport
 
-	files, withSymbols, failed, skipped int
-	incomplete                          bool
+	files, withSymbols, failed, skipped, patched int
+	incomplete                                   bool
+}
+
+// A surveyed file has either keys or a problem.
+type surveyed struct {
+	name    string
+	subject dumps.Subject
+	problem string
 }
 
 func (f *search) runFiles(ctx context.Context, args []string) error {
-	s := &survey{search: f, lacking: map[string]render.Lookup{}, vendor: map[string]render.Lookup{}, sum: api.FindSummary{Answers: map[api.Answer]int{}}}
+	s := &survey{search: f, answers: map[api.FindQuery]api.FindResponse{}, lacking: map[string]render.Lookup{}, vendor: map[string]render.Lookup{}, sum: api.FindSummary{Answers: map[api.Answer]int{}}}
 	files := inputs.List(args)
 	if !slices.ContainsFunc(files, func(f inputs.File) bool { return f.Err == nil }) {
 		return ops.Usage("%s: no files found; expected files, directories, or a single key or ID", render.FirstNames(args))
@@ -109,38 +123,95 @@ func (s *survey) read(ctx context.Context, files []inputs.File) error {
 			return err
 		}
 	}
-	return nil
+	return s.flush(ctx)
 }
 
 func (s *survey) visit(ctx context.Context, f inputs.File) error {
 	if f.Err != nil {
-		return s.fail(f.Name, f.Err.Error())
+		return s.enqueue(ctx, surveyed{name: f.Name, problem: f.Err.Error()})
 	}
 	name := cmp.Or(f.Unpacked, f.Name) // keys contain it
 	subject, err := dumps.Subject{}, dumps.ErrLongText
 	if f.Named || !dumps.IsLongText(f.Content, f.Size) {
-		subject, err = dumps.Read(f.Content, f.Size, name)
+		subject, err = dumps.ReadToCompare(f.Content, f.Size, name)
 	}
 	switch {
 	case err != nil && (f.Named || walk.IsSymbolName(name) || dumps.HasCrashName(name) || dumps.StartsLikeDump(f.Content) || errors.As(err, new(*os.PathError))):
-		return s.fail(f.Name, strings.TrimPrefix(err.Error(), name+": "))
+		return s.enqueue(ctx, surveyed{name: f.Name, problem: strings.TrimPrefix(err.Error(), name+": ")})
 	case err != nil:
 		s.skipped++
 		return nil
 	}
-	report, err := subject.Report(func(part []api.FindQuery) ([]api.FindResponse, error) { return s.askCached(ctx, part) })
+	return s.enqueue(ctx, surveyed{name: f.Name, subject: subject})
+}
+
+// enqueue adds a file to those that wait. It first sends their keys if the new ones don't fit into the same request.
+func (s *survey) enqueue(ctx context.Context, f surveyed) error {
+	isFull := len(s.unasked)+len(s.newQueries(f.subject)) > api.MaxFindQueries || len(s.waiting) >= maxWaiting
+	if isFull {
+		if err := s.flush(ctx); err != nil {
+			return err
+		}
+	}
+	s.waiting, s.unasked = append(s.waiting, f), append(s.unasked, s.newQueries(f.subject)...)
+	return nil
+}
+
+// newQueries returns the queries of a subject that have no answer, and don't wait for one.
+func (s *survey) newQueries(subject dumps.Subject) []api.FindQuery {
+	return slices.DeleteFunc(subject.Requests(), func(q api.FindQuery) bool {
+		_, isAnswered := s.answers[q]
+		return isAnswered || slices.Contains(s.unasked, q)
+	})
+}
+
+// flush looks up the keys of the waiting files, and reports the files in their order.
+func (s *survey) flush(ctx context.Context) error {
+	for part := range slices.Chunk(s.unasked, api.MaxFindQueries) {
+		found, err := s.ask(ctx, part)
+		if err != nil {
+			return err
+		}
+		for i, q := range part {
+			s.answers[q] = found[i]
+		}
+	}
+	for _, f := range s.waiting {
+		if err := s.report(f); err != nil {
+			return err
+		}
+	}
+	s.waiting, s.unasked = nil, nil
+	if len(s.answers) > maxCached {
+		clear(s.answers)
+	}
+	return nil
+}
+
+func (s *survey) answersTo(queries []api.FindQuery) (answers []api.FindResponse, _ error) {
+	for _, q := range queries {
+		answers = append(answers, s.answers[q])
+	}
+	return answers, nil
+}
+
+func (s *survey) report(f surveyed) error {
+	if f.problem != "" {
+		return s.fail(f.name, f.problem)
+	}
+	report, err := f.subject.Report(s.answersTo)
 	if err != nil {
 		return err
 	}
-	s.add(f.Name, report)
+	s.add(f.name, report)
 	switch o := (overview{report, s.missing}); {
 	case s.json:
 		for _, k := range o.keys() {
-			k.File = f.Name
+			k.File = f.name
 			err = cmp.Or(err, render.WriteJSON(s.env.Stdout, k))
 		}
 	case s.verbose:
-		fmt.Fprintf(s.env.Stdout, "%s:\n", render.CleanLine(f.Name))
+		fmt.Fprintf(s.env.Stdout, "%s:\n", render.CleanLine(f.name))
 		err = o.writeText(s.env.Stdout)
 		fmt.Fprintln(s.env.Stdout)
 	}
@@ -153,25 +224,6 @@ func (s *survey) fail(file, problem string) error {
 		return render.WriteJSON(s.env.Stdout, api.KeyAnswer{File: file, Problem: problem})
 	}
 	return nil
-}
-
-func (s *survey) askCached(ctx context.Context, queries []api.FindQuery) (answers []api.FindResponse, _ error) {
-	if s.answers == nil || len(s.answers) > maxCached {
-		s.answers = map[api.FindQuery]api.FindResponse{}
-	}
-	if unknown := slices.DeleteFunc(slices.Clone(queries), func(q api.FindQuery) bool { _, ok := s.answers[q]; return ok }); len(unknown) > 0 {
-		found, err := s.ask(ctx, unknown)
-		if err != nil {
-			return nil, err
-		}
-		for i, q := range unknown {
-			s.answers[q] = found[i]
-		}
-	}
-	for _, q := range queries {
-		answers = append(answers, s.answers[q])
-	}
-	return answers, nil
 }
 
 // add counts a file, and adds its row.
@@ -206,9 +258,31 @@ func (s *survey) add(file string, report api.FileReport) {
 		s.withSymbols++
 		row = []string{file, d.Complete[0].State(), servedBy(d.Complete[0], report.Modules != nil)}
 	}
-	if len(d.Lacking) > 0 || !s.missing {
+	code := worstCode(report)
+	switch {
+	case code == api.CodeDifferent:
+		s.patched++
+		row[1], row[2] = "different code", "its ID is known, but its code or data is not what was pushed"
+	case code == api.CodeUnknown && len(d.Lacking) == 0:
+		row[2] += "; unknown whether its code is the same"
+	}
+	if len(d.Lacking) > 0 || code == api.CodeDifferent || !s.missing {
 		s.rows = append(s.rows, row)
 	}
+}
+
+// worstCode returns the worst comparison of a file's code, or "" if there is nothing to point out.
+func worstCode(report api.FileReport) (worst api.CodeMatch) {
+	for _, k := range report.Keys {
+		switch {
+		case k.Code == nil:
+		case k.Code.Match == api.CodeDifferent:
+			return api.CodeDifferent
+		case k.Code.Match == api.CodeUnknown:
+			worst = api.CodeUnknown
+		}
+	}
+	return worst
 }
 
 // servedBy names the package whose file debuggers get. Later packages may have the same file.
@@ -218,8 +292,12 @@ func servedBy(l render.Lookup, isModule bool) string {
 		return ""
 	}
 	text := "from " + product + " " + version
-	if slices.ContainsFunc(l.Key.Found, func(f api.FoundFile) bool { return f.Version != version }) {
-		text += ", also in other versions"
+	in := l.Key.In
+	if in != nil && in.Builds() > 1 {
+		text += ", in " + render.Count(in.Builds(), "build")
+	}
+	if in != nil && len(in.Releases) > 0 {
+		text += "; releases: " + render.FirstReleases(in)
 	}
 	if isModule {
 		text = l.Name + " " + text
@@ -249,6 +327,9 @@ func (s *survey) writeTable(w io.Writer) (err error) {
 	text := fmt.Sprintf("This server has your symbols for %s of %s.", render.Number(s.withSymbols), render.Count(s.files+s.failed, "file"))
 	if len(s.vendor) > 0 {
 		text += " Symbols are missing for " + render.Count(len(s.vendor), "system module") + "."
+	}
+	if s.patched > 0 {
+		text += " The code of " + render.Count(s.patched, "file") + " differs from what was pushed."
 	}
 	if s.skipped > 0 {
 		text += " Skipped: " + render.Count(s.skipped, "file") + " without a key."

@@ -238,7 +238,7 @@ func TestFindNewest(t *testing.T) {
 	url := c.Nodes[0].URL
 	code, got := runFind(t, id, "--server", url)
 	if packages := regexp.MustCompile(`P\d+`).FindAllString(got, -1); code != 0 || !slices.Equal(packages, []string{"P00", "P09", "P10", "P11"}) ||
-		!strings.Contains(got, "\n  and files in earlier packages (use --json to list them)\n") {
+		!strings.Contains(got, "\n  and more files: `symkeep package list --contains "+id+" --limit 0` lists their packages\n") {
 		t.Errorf("find of a library in 12 packages = %d\n%swant the one that is served and the last three", code, got)
 	}
 	if _, got := runFind(t, id, "--json", "--server", url); strings.Count(got, `"lib.so"`) != 12 {

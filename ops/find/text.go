@@ -17,10 +17,12 @@ func (o overview) writeText(w io.Writer) error {
 	if o.report.Modules != nil {
 		return o.writeModules(w)
 	}
+	var previous *api.Occurrences
 	for _, k := range o.keys() {
-		if err := writeFound(w, k); err != nil {
+		if err := writeFound(w, k, previous); err != nil {
 			return err
 		}
+		previous = k.In
 	}
 	return nil
 }
@@ -166,15 +168,23 @@ func counts(sum api.FindSummary) string {
 	return "; of " + render.Count(sum.Keys, "key") + " " + strings.Join(parts, ", ")
 }
 
-func writeFound(w io.Writer, k api.KeyAnswer) error {
+// writeFound writes the answer for a key. It doesn't repeat the releases of the previous key, because a file has several keys.
+func writeFound(w io.Writer, k api.KeyAnswer, previous *api.Occurrences) error {
 	s, a := &strings.Builder{}, *k.FindResponse
 	addLine(s, "%s", strings.TrimSpace(a.Query+" "+k.Module))
-	shown := newest(a.Found)
+	if render.HasComparison(&a) {
+		addLine(s, "  code: %s", a.Code.Text)
+	}
+	if a.In != nil && !render.SameOccurrences(a.In, previous) {
+		writeOccurrences(s, a.In)
+	}
+	files := slices.DeleteFunc(slices.Clone(a.Found), func(f api.FoundFile) bool { return isInManyBuilds(a.In) && render.IsCopyOfServed(a, f) })
+	shown := newest(files)
 	for _, f := range shown {
 		writeFile(w, s, a, f)
 	}
-	if len(shown) < len(a.Found) {
-		addLine(s, "  and files in earlier packages (use --json to list them)")
+	if len(shown) < len(files) {
+		addLine(s, "  and more files: `symkeep package list %s` lists their packages", render.CommandLine("--contains", a.Query, "--limit", "0"))
 	}
 	switch {
 	case a.Answer == api.AnswerServed && a.Note != "":
@@ -195,6 +205,17 @@ func writeFound(w io.Writer, k api.KeyAnswer) error {
 	_, err := io.WriteString(w, render.Fold(s.String(), render.Columns(w)))
 	return err
 }
+
+// writeOccurrences names the releases with a file, and counts the other builds.
+func writeOccurrences(s *strings.Builder, in *api.Occurrences) {
+	addLine(s, "  releases: %s", render.Releases(in))
+	if isInManyBuilds(in) && in.OtherBuilds > 0 {
+		addLine(s, "  in %s; to list all, run `%s`", render.OtherBuilds(in), render.ListContaining(in))
+	}
+}
+
+// isInManyBuilds reports whether there are too many packages with a file to show a line for each.
+func isInManyBuilds(in *api.Occurrences) bool { return in != nil && in.Builds() > 1+shownBeside }
 
 // shownBeside is how many files are shown beside those that are served.
 const shownBeside = 3
@@ -224,10 +245,6 @@ func newest(found []api.FoundFile) (shown []api.FoundFile) {
 	return shown
 }
 
-func isServedContent(a api.FindResponse, d catalog.Digest) bool {
-	return slices.ContainsFunc(a.Found, func(f api.FoundFile) bool { return f.Served && f.Digest == d })
-}
-
 func writeFile(w io.Writer, s *strings.Builder, a api.FindResponse, f api.FoundFile) {
 	state := "not served, " + render.State(f.Candidate.State)
 	switch {
@@ -239,7 +256,7 @@ func writeFile(w io.Writer, s *strings.Builder, a api.FindResponse, f api.FoundF
 		state = "incomplete"
 	case f.Served:
 		state = "served"
-	case f.Candidate.State == catalog.StateGood && isServedContent(a, f.Digest):
+	case render.IsCopyOfServed(a, f):
 		addLine(s, "  identical: %s in package %s, %s %s", f.Path, f.Candidate.Package, f.Product, f.Version)
 		return
 	case f.Candidate.State == catalog.StateGood:

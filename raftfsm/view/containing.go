@@ -210,3 +210,26 @@ func (views Views) CountContaining(m *FileMatch, state catalog.State) (count int
 	})
 	return count, err
 }
+
+// DistinctFiles returns the digests of the files with a key in good packages, at most limit.
+func (views Views) DistinctFiles(key symid.IndexKey, limit int) (digests []catalog.Digest, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
+		reader := views.in(tx).withSeeker()
+		prefix := schema.KeyPrefix(key)
+		c := reader.candidates(prefix)
+		c.wanted, c.needed = postings.Class.IsGood, limit
+		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix) && len(digests) < limit; {
+			row, isGood := reader.seeker.goodRow(k, v)
+			if !isGood {
+				k, v = c.Skip(k)
+				continue
+			}
+			if !slices.Contains(digests, row.Digest) {
+				digests = append(digests, row.Digest)
+			}
+			k, v = c.Seek(schema.PastDigest(schema.RankPrefix(key, row.Rank), row.Digest))
+		}
+		return nil
+	})
+	return digests, err
+}

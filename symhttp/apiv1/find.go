@@ -71,7 +71,7 @@ type finder struct {
 const maxQuery = 4096
 
 var findParams = []openapi.Param{
-	openapi.InQuery[string]("q", "a key: a lookup path, URL or ID").Required(),
+	openapi.InQuery[string]("q", "a key: a lookup path, URL or ID, or the SHA-256 of a file").Required(),
 	openapi.InQuery[string]("name", "name of the file, for keys without a name"),
 	openapi.InQuery[bool]("behind", "return a result even if this node may be out of date"),
 }
@@ -130,6 +130,9 @@ func (h finder) findKeys(ctx context.Context, r api.FindRequest) ([]api.FindResp
 func checkQuery(q api.FindQuery) error {
 	if q.Q == "" || len(q.Q) > maxQuery {
 		return symhttp.Refuse(http.StatusBadRequest, "the query is %d bytes long: expected a lookup path or ID of at most %d bytes", len(q.Q), maxQuery)
+	}
+	if len(q.Local.Fingerprint) > maxQuery {
+		return symhttp.Refuse(http.StatusBadRequest, "the fingerprint is %d bytes long, but the limit is %d", len(q.Local.Fingerprint), maxQuery)
 	}
 	if len(q.Name) > symid.MaxName {
 		return symhttp.Refuse(http.StatusBadRequest, "the file name is %d bytes long, but the limit is %d", len(q.Name), symid.MaxName)

@@ -28,6 +28,7 @@ type PackageTable interface {
 	// PlanPackages selects packages for a change, and changes nothing.
 	PlanPackages(ctx context.Context, r api.PlanRequest) (api.PackagesPlan, error)
 	DeletePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
+	DiscardPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
 	UndeletePackage(ctx context.Context, id catalog.PackageID) error
 	RetryPackage(ctx context.Context, id catalog.PackageID) error
 	// PinPackage protects a package from deletion until UnpinPackage.
@@ -47,6 +48,7 @@ func Packages(node PackageTable) symhttp.Group {
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
 		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "permanently delete a package and its files"),
+		symhttp.Post("/api/v1/packages/*/discard", pusher, symhttp.AuditBody, withReason(node.DiscardPackage), "end an unfinished push, so that its version no longer waits for it"),
 		symhttp.Post("/api/v1/packages/*/pin", pusher, symhttp.AuditBody, withReason(node.PinPackage), "pin a package, so that it cannot be deleted").NonDestructive(),
 		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(h.unpin, releaseParam), "unpin a package, so that it can be deleted"),
 		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "restore a deleted package"),

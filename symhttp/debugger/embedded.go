@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
-	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
@@ -17,7 +15,6 @@ import (
 	"symkeep/internal/files/embedded"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symfile"
-	"symkeep/internal/sys/lru"
 	"symkeep/internal/upstream"
 	"symkeep/symhttp/gate"
 )
@@ -26,35 +23,12 @@ import (
 // searches a blob when a request that may not read sources first asks for it, and remembers the result in memory.
 
 const (
-	maxRemembered = 100_000 // blobs
-	maxScans      = 2       // at a time, which leaves room for the other searches of the store
+	maxScans = 2 // at a time, which leaves room for the other searches of the store
 
 	scanTimeout = 10 * time.Minute
 	scanWait    = 25 * time.Second // of a debugger's request; SymSrv gives up after 30 s
 	explainWait = 3 * time.Second  // of all queries of a call to find
 )
-
-// embeddings remembers which blobs embed source code.
-type embeddings struct {
-	running singleflight.Group
-	slots   chan struct{}
-
-	mu    sync.Mutex
-	known lru.Map[catalog.Digest, bool]
-}
-
-func (e *embeddings) get(blob catalog.Digest) (embeds, ok bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.known.Get(blob)
-}
-
-func (e *embeddings) put(blob catalog.Digest, embeds bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.known.Put(blob, embeds, 1)
-	e.known.Trim(maxRemembered)
-}
 
 // EmbedsSource reports whether a pushed file embeds source code. If ctx ends first, the search continues for later calls. The error
 // wraps catalog.ErrUnavailable.
@@ -63,23 +37,14 @@ func (d *Handler) EmbedsSource(ctx context.Context, blob catalog.Digest) (bool, 
 }
 
 func (d *Handler) embedsSourceIn(ctx context.Context, store *deliver.Store, blob catalog.Digest) (bool, error) {
-	if embeds, ok := d.embeddings.get(blob); ok {
-		return embeds, nil
+	embeds, err := d.embeddings.await(ctx, blob, func() (bool, error) { return d.scan(store, blob) })
+	if err != nil {
+		return false, fmt.Errorf("blob %s: cannot tell yet whether it embeds source code: %w: %w", blob, err, catalog.ErrUnavailable)
 	}
-	done := d.embeddings.running.DoChan(string(blob[:]), func() (any, error) { return d.scan(store, blob) })
-	var err error
-	select {
-	case r := <-done:
-		if err = r.Err; err == nil {
-			return r.Val.(bool), nil
-		}
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	return false, fmt.Errorf("blob %s: cannot tell yet whether it embeds source code: %w: %w", blob, err, catalog.ErrUnavailable)
+	return embeds, nil
 }
 
-// scan searches a blob, and remembers the result.
+// scan searches a blob.
 func (d *Handler) scan(store *deliver.Store, blob catalog.Digest) (embeds bool, err error) {
 	ctx, cancel := context.WithTimeout(d.base, scanTimeout)
 	defer cancel()
@@ -92,16 +57,13 @@ func (d *Handler) scan(store *deliver.Store, blob catalog.Digest) (embeds bool, 
 	if err == nil && possible {
 		embeds, err = d.scanContent(ctx, store, blob)
 	}
-	if err == nil {
-		d.embeddings.put(blob, embeds)
-	}
 	return embeds, err
 }
 
 func (d *Handler) scanContent(ctx context.Context, store *deliver.Store, blob catalog.Digest) (embeds bool, err error) {
 	select {
-	case d.embeddings.slots <- struct{}{}:
-		defer func() { <-d.embeddings.slots }()
+	case d.scanSlots <- struct{}{}:
+		defer func() { <-d.scanSlots }()
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}

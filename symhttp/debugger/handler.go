@@ -32,6 +32,7 @@ import (
 	"symkeep/internal/serve/misses"
 	"symkeep/internal/serve/requestlog"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/symhttp"
@@ -65,6 +66,8 @@ type Config struct {
 	Cache *blobstore.Cache
 	// EmbedsSource searches a file for source code. Default nil: embedded.HasSource runs in this process.
 	EmbedsSource func(ctx context.Context, r io.ReaderAt, size int64) (bool, error)
+	// Fingerprint hashes the code of a file. Only Handler.Fingerprint needs it.
+	Fingerprint func(ctx context.Context, r io.ReaderAt, size int64) (fingerprint.Fingerprint, error)
 	// Upstreams has the files of other symbol servers. Default nil: a miss of the Locator is final.
 	Upstreams Upstreams
 	// Profiler answers the requests for symbolication. Default nil: there are no such routes.
@@ -94,7 +97,10 @@ type Handler struct {
 	resolved *resolved
 	waiting  atomic.Int32 // requests that have waited for an upstream longer than firstHold
 
-	embeddings embeddings
+	embeddings      blobMemo[bool]
+	scanSlots       chan struct{}
+	fingerprints    blobMemo[fingerprint.Fingerprint]
+	fingerprintSlot chan struct{}
 
 	counts    lookupCounts
 	totals    totals
@@ -122,7 +128,7 @@ func Mount(s *symhttp.Server, cfg Config) (*Handler, error) {
 		resolved:  newResolved(),
 		sentBytes: prometheus.NewCounter(prometheus.CounterOpts{Name: "symkeep_http_sent_bytes_total", Help: "Total Content-Length of the files sent to debuggers, in bytes."}),
 	}
-	d.embeddings.slots = make(chan struct{}, maxScans)
+	d.scanSlots, d.fingerprintSlot = make(chan struct{}, maxScans), make(chan struct{}, 1)
 	s.MountDebuggers(d, &d.counts, d.sentBytes, deliveryMetrics{store, cfg.Cache})
 	return d, nil
 }

@@ -38,6 +38,8 @@ type Description struct {
 	// Key lets several requests find one package. It may be empty, and has at most 64 bytes. If the package of a key is not
 	// committed or good, and cannot be continued, the next upload with the key makes a new package.
 	Key string
+	// HasBinaries says that the client has announced binaries or debug files, so that its version has a gap until they arrive.
+	HasBinaries bool
 }
 
 // ErrNoFiles says that a Draft has no file, so that there is no package. It wraps catalog.ErrInvalid.

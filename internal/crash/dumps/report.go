@@ -13,7 +13,7 @@ import (
 // Report returns which keys are served. It calls find with up to api.MaxFindQueries queries at a time.
 func (s Subject) Report(find func([]api.FindQuery) ([]api.FindResponse, error)) (api.FileReport, error) {
 	var answers []api.FindResponse
-	for part := range slices.Chunk(s.Queries, api.MaxFindQueries) {
+	for part := range slices.Chunk(s.Requests(), api.MaxFindQueries) {
 		some, err := find(part)
 		if err != nil {
 			return api.FileReport{}, err
@@ -21,6 +21,15 @@ func (s Subject) Report(find func([]api.FindQuery) ([]api.FindResponse, error)) 
 		answers = append(answers, some...)
 	}
 	return s.report(answers), nil
+}
+
+// Requests returns the queries as Report sends them. Those for the modules of a dump don't ask for releases, because there are many.
+func (s Subject) Requests() []api.FindQuery {
+	queries := slices.Clone(s.Queries)
+	for i := range queries {
+		queries[i].Brief = s.Modules != nil
+	}
+	return queries
 }
 
 // report assigns answers to their modules. The answers must be in the order of the queries.
@@ -59,7 +68,11 @@ func (s Subject) report(answers []api.FindResponse) api.FileReport {
 func Of(report api.FileReport) Subject {
 	var s Subject
 	for _, k := range report.Keys {
-		s.Queries = append(s.Queries, api.FindQuery{Q: k.Query, Name: k.Module})
+		q := api.FindQuery{Q: k.Query, Name: k.Module}
+		if k.Code != nil {
+			q.Local = k.Code.Local
+		}
+		s.Queries = append(s.Queries, q)
 	}
 	if report.Modules != nil {
 		s.Modules = []Module{}

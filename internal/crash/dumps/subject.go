@@ -33,6 +33,8 @@ type Subject struct {
 	Modules []Module `json:"modules"`
 	// Profile is the format of a profile. Only the process that has read the file knows it.
 	Profile profiles.Format `json:"-"`
+
+	binaryQueries []int // those that ask for the file itself, if it is a binary
 }
 
 // A Module is an image that a process had loaded.
@@ -98,6 +100,9 @@ func ownKeys(path string, id validate.Identity) (Subject, error) {
 		})
 		if k.Rank == validate.RankShared || respelled {
 			continue
+		}
+		if isBinaryKey(k.Key) {
+			s.binaryQueries = append(s.binaryQueries, len(s.Queries))
 		}
 		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
 	}

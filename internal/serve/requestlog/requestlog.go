@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxRequests  = 50  // from one address
+	maxRequests  = api.MaxDebuggerRequests
 	maxAddresses = 256 // watched at the same time
 )
 

@@ -1,60 +1,17 @@
 package child
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"time"
 
 	"symkeep/internal/files/embedded"
-	"symkeep/internal/sys/lru"
 )
-
-// This job searches a file for embedded source code. The node may not have a replica of the file, and only a small part of it
-// matters. So the child asks the node for each block that it needs.
-
-const (
-	blockSize    = 64 << 10
-	cachedBlocks = 256
-)
-
-// An embeddedRequest is the job to search a file for source code.
-type embeddedRequest struct {
-	Size int64 `json:"size"`
-}
 
 // EmbedsSource reports whether a file contains source code: see embedded.HasSource.
 func (r Runner) EmbedsSource(ctx context.Context, file io.ReaderAt, size int64) (bool, error) {
-	timeout := timeBase + time.Duration(size>>20)*timePerMiB
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	blocks := make(chan requestLine)
-	var readErr error
-	sendBlock := func(l answerLine) error {
-		if l.Block == nil || *l.Block < 0 || *l.Block > size/blockSize {
-			return errors.New("expected the number of a block")
-		}
-		off := *l.Block * blockSize
-		data := make([]byte, min(blockSize, size-off))
-		if n, err := file.ReadAt(data, off); n < len(data) {
-			readErr = err
-			return err
-		}
-		select {
-		case blocks <- requestLine{Block: data}:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	last, err := r.run(ctx, job{
-		subject: "searching a file for source code", request: []requestLine{{Embedded: &embeddedRequest{size}, End: true}},
-		more: blocks, timeout: timeout, maxAnswer: answerBase, receive: sendBlock,
-	})
+	last, err := r.runOnFile(ctx, "searching a file for source code", requestLine{Embedded: &nodeFileRequest{size}}, file, size)
 	if err != nil {
-		return false, cmp.Or(readErr, err)
+		return false, err
 	}
 	if last.Embeds == nil {
 		return false, errNoResult
@@ -62,48 +19,8 @@ func (r Runner) EmbedsSource(ctx context.Context, file io.ReaderAt, size int64) 
 	return *last.Embeds, nil
 }
 
-// answerEmbedded runs an embeddedRequest in the child.
-func answerEmbedded(ctx context.Context, e embeddedRequest, r request, a *answer) (lastAnswer, error) {
+// answerEmbedded runs that job in the child.
+func answerEmbedded(ctx context.Context, e nodeFileRequest, r request, a *answer) (lastAnswer, error) {
 	found, err := embedded.HasSource(ctx, &nodeFile{size: e.Size, request: r, answer: a}, e.Size)
 	return lastAnswer{Embeds: &found}, err
-}
-
-// A nodeFile is a file that the child reads through the node.
-type nodeFile struct {
-	size    int64
-	request request
-	answer  *answer
-	blocks  lru.Map[int64, []byte]
-}
-
-// ReadAt implements io.ReaderAt, but not for parallel calls.
-func (f *nodeFile) ReadAt(p []byte, off int64) (n int, err error) {
-	for n < len(p) {
-		at := off + int64(n)
-		if at >= f.size {
-			return n, io.EOF
-		}
-		block, err := f.block(at / blockSize)
-		if err != nil {
-			return n, err
-		}
-		n += copy(p[n:], block[at%blockSize:])
-	}
-	return n, nil
-}
-
-func (f *nodeFile) block(no int64) ([]byte, error) {
-	if block, ok := f.blocks.Get(no); ok {
-		return block, nil
-	}
-	if err := errors.Join(f.answer.write(answerLine{Block: &no}), f.answer.flush()); err != nil {
-		return nil, err
-	}
-	l, err := f.request.next()
-	if err != nil || int64(len(l.Block)) != min(blockSize, f.size-no*blockSize) {
-		return nil, fmt.Errorf("block %d: received %d bytes: %v", no, len(l.Block), err) // never io.EOF, which would mean the end of the file
-	}
-	f.blocks.Put(no, l.Block, 1)
-	f.blocks.Trim(cachedBlocks)
-	return l.Block, nil
 }

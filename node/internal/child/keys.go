@@ -55,7 +55,7 @@ func answerKeys(k keysRequest) (lastAnswer, error) {
 		return lastAnswer{}, err
 	}
 	defer f.Close()
-	s, err := dumps.Read(f, k.Size, k.Name)
+	s, err := dumps.ReadToCompare(f, k.Size, k.Name)
 	switch {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err

@@ -48,6 +48,8 @@ func runJob(ctx context.Context, r request, a *answer) (lastAnswer, error) {
 		return answerIndex(ctx, first, r, a)
 	case first.Embedded != nil:
 		return answerEmbedded(ctx, *first.Embedded, r, a)
+	case first.Fingerprint != nil:
+		return answerFingerprint(*first.Fingerprint, r, a)
 	default:
 		return answerValidation(ctx, first, r, a)
 	}

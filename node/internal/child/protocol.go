@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/validate"
 )
 
@@ -28,8 +29,9 @@ type requestLine struct {
 
 	Index *Index `json:"index,omitempty"` // in the only line of a request to build an index, with End, or in each line of an Indexer
 
-	Embedded *embeddedRequest `json:"embedded,omitempty"` // in the first line of a request to search a file for source code
-	Block    []byte           `json:"block,omitempty"`    // in the lines that follow it, in response to answerLine.Block
+	Fingerprint *nodeFileRequest `json:"fingerprint,omitempty"` // in the first line of a request to hash the code of a file
+	Embedded    *nodeFileRequest `json:"embedded,omitempty"`    // in the first line of a request to search a file for source code
+	Block       []byte           `json:"block,omitempty"`       // in the lines that follow these, in response to answerLine.Block
 }
 
 // An answerLine is one line that the child writes. Each line has one of the fields. A node ignores lines with unknown
@@ -63,4 +65,6 @@ type lastAnswer struct {
 	Fetched *fetchedAnswer `json:"fetched,omitempty"`
 	Index   *indexAnswer   `json:"index,omitempty"`
 	Embeds  *bool          `json:"embeds,omitempty"`
+
+	Fingerprint fingerprint.Fingerprint `json:"fingerprint,omitempty"`
 }

@@ -38,6 +38,11 @@ func (s *Service) PurgePackage(ctx context.Context, id catalog.PackageID, r api.
 	return deletion.ForgetDependenciesOf(ctx, s.fsm, s.cluster, p)
 }
 
+// DiscardPackage ends an unfinished push, so that it is no longer a gap in its version.
+func (s *Service) DiscardPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
+	return s.change(ctx, raftfsm.DiscardPackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason})
+}
+
 // remove proposes a deletion or a purge, and returns when no member serves the package any more.
 func (s *Service) remove(ctx context.Context, p catalog.Package, cmd raftfsm.Command, unlessProtected bool) error {
 	if err := catalog.CheckUnpinned(p.ID, s.fsm.Settings().PinOf(p)); err != nil {

@@ -104,10 +104,11 @@ func (h handler) findPackage(rq *symhttp.Request, a *assembly) error {
 		return nil
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return err
-	case a.files.mayBeUseless(): // an open package cannot be withdrawn, so commit opens it when it has seen the content
+	case a.files.mayBeUseless(): // commit opens the package when it has seen the content, so that a useless upload leaves none
 		a.open = true
 		return nil
 	}
+	a.about.HasBinaries = true
 	opened, err := h.node.OpenUpload(ctx, a.about)
 	if err != nil {
 		return err

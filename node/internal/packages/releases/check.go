@@ -248,7 +248,7 @@ func (c *checker) checkPackages() {
 		switch {
 		case f.State == catalog.StateExpired:
 			g.awaited = true
-			g.text, g.next = "A push was interrupted.", "Rerun the job, or "+render.AdviceIgnore.Text(string(f.ID))+"."
+			g.text, g.next = "A push was interrupted.", "Rerun the job, or "+render.AdviceIgnore.Text(string(f.ID))+"."+adviceToDiscard(f.ID)
 		case f.State == catalog.StateStuck:
 			g.text, g.next = "No node could validate the push.", render.AdviceRetry.Text(string(f.ID))+"."
 		case f.firstErr != "":
@@ -271,9 +271,16 @@ func (c *checker) checkPackages() {
 		if len(p.parts) > 0 && !slices.ContainsFunc(p.parts, func(f part) bool { return !stored[f.digest] }) {
 			continue // another push has brought the same files
 		}
-		c.addPackageGap(gap{kind: api.GapUnfinished, awaited: true, pkg: p.ID, text: "A push has no verdict yet.",
-			next: "Wait for it to finish. If its job has already ended, rerun the job or " + render.AdviceIgnore.Text(string(p.ID)) + "."}, p.programs())
+		next := "Wait for it to finish. If its job has already ended, rerun the job or " + render.AdviceIgnore.Text(string(p.ID)) + "."
+		if p.State == catalog.StateOpen {
+			next += adviceToDiscard(p.ID)
+		}
+		c.addPackageGap(gap{kind: api.GapUnfinished, awaited: true, pkg: p.ID, text: "A push has no verdict yet.", next: next}, p.programs())
 	}
+}
+
+func adviceToDiscard(id catalog.PackageID) string {
+	return " If the push is not needed, " + render.AdviceDiscard.Text(string(id)) + "."
 }
 
 // adviceOnFailure explains how to fix or delete a failed package. It reads the row again, because cached contents may have an old pin.

@@ -258,7 +258,9 @@ func TestFilesWithoutCode(t *testing.T) {
 func TestPages(t *testing.T) {
 	w := newWorld(t)
 	for i := range pageRows + 1 {
-		w.Apply(raftfsm.OpenPackage{ID: catalog.NewPackageID(w.at), IdempotencyKey: fmt.Sprint(i), Product: "app", Version: fmt.Sprint(i), LeaseMillis: 1000})
+		id := catalog.NewPackageID(w.at)
+		w.Apply(raftfsm.OpenPackage{ID: id, IdempotencyKey: fmt.Sprint(i), Product: "app", Version: fmt.Sprint(i), LeaseMillis: 1000})
+		w.Apply(raftfsm.AddFiles{Package: id, Files: []raftfsm.FileEntry{{Path: "app.pdb", Size: 1, SHA256: catalog.Digest{1}}}})
 	}
 	for offset, want := range map[int]string{0: "50 of 51 from 50, next 50", 50: "1 of 51 from 0, next 0"} {
 		p, err := w.Releases(t.Context(), api.ReleasesQuery{Product: "app", Offset: offset})

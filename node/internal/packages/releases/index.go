@@ -13,7 +13,7 @@ import (
 	"symkeep/raftfsm/view"
 )
 
-// An index has the packages of the catalog by product and version, except for purged ones. It is not safe for concurrent use.
+// An index has the packages of the catalog by product and version, except for those that isOmitted. It is not safe for concurrent use.
 type index struct {
 	fsm       *raftfsm.FSM
 	changes   *raftfsm.Subscription
@@ -160,7 +160,7 @@ func (x *index) build(ctx context.Context) error {
 		if wasGood(row) {
 			x.timelineOf(row.Product).add(row)
 		}
-		if row.State != catalog.StatePurged {
+		if !isOmitted(row) {
 			p, e := x.newPush(row)
 			p.pushes, e.version.all = append(p.pushes, e), append(e.version.all, e)
 		}
@@ -233,8 +233,12 @@ func (x *index) put(row catalog.Package) error {
 	if len(v.pushes) > 0 {
 		p.versions = deleteSorted(p.versions, v, compareVersions)
 	}
-	p.pushes = withPush(p.pushes, e)
-	v.all = withPush(slices.Clone(v.all), e)
+	update := withPush
+	if isOmitted(row) {
+		update = withoutPush
+	}
+	p.pushes = update(p.pushes, e)
+	v.all = update(slices.Clone(v.all), e)
 	if err := x.setMembers(p, v, x.fsm.WatchedPins(x.settings), &row); err != nil {
 		return err
 	}
@@ -249,14 +253,21 @@ func (x *index) put(row catalog.Package) error {
 	return nil
 }
 
+// isOmitted reports whether a package has no bearing on its version, or on whether that version exists.
+func isOmitted(row catalog.Package) bool { return row.State == catalog.StatePurged || row.IsBlank() }
+
 func withPush(list []*push, e *push) []*push {
 	at, found := slices.BinarySearchFunc(list, e.id, comparePush)
-	end := at
 	if found {
-		end++
+		list[at] = e
+		return list
 	}
-	if e.state == catalog.StatePurged {
-		return slices.Delete(list, at, end)
+	return slices.Insert(list, at, e)
+}
+
+func withoutPush(list []*push, e *push) []*push {
+	if at, found := slices.BinarySearchFunc(list, e.id, comparePush); found {
+		return slices.Delete(list, at, at+1)
 	}
-	return slices.Replace(list, at, end, e)
+	return list
 }

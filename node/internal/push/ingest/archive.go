@@ -53,12 +53,24 @@ func (g *Ingester) AddArchive(ctx context.Context, a upload.Archive, body io.Rea
 	if err := g.ArchiveState(ctx, a); err != nil {
 		return api.ArchiveResponse{}, err
 	}
+	p, err := g.openPackage(ctx, a.Package)
+	if err != nil {
+		return api.ArchiveResponse{}, err
+	}
+	marked, err := g.markIncoming(ctx, p)
+	if err != nil {
+		return api.ArchiveResponse{}, err
+	}
 	dir := g.newSpool()
 	var out api.ArchiveResponse
-	err := g.whileRenewing(ctx, a.Package, func(ctx context.Context) (err error) {
+	err = g.whileRenewing(ctx, a.Package, func(ctx context.Context) (err error) {
 		out, err = g.addArchive(ctx, dir, a, body)
 		return err
 	})
+	broughtNothing := isRefusal(err) || err == nil && out.Added == 0
+	if marked && broughtNothing {
+		g.unmarkIncoming(ctx, a.Package)
+	}
 	if cerr := dir.Close(); cerr != nil {
 		g.log.Error("cannot delete extracted files", "package", string(a.Package), "err", cerr)
 	}

@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -85,6 +86,17 @@ func (g *Ingester) Run(ctx context.Context) error {
 
 // OpenPackage opens a package. If a package with the same idempotency key exists, it returns this package.
 func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.OpenResponse, error) {
+	return g.open(ctx, opening{OpenRequest: r})
+}
+
+// An opening is a request to open a package, with what only the node can know.
+type opening struct {
+	api.OpenRequest
+	incoming bool // as in catalog.Package
+}
+
+func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error) {
+	r := o.OpenRequest
 	if r.IdempotencyKey == "" {
 		return api.OpenResponse{}, fmt.Errorf("idempotency key is empty: send a random key for each push: %w", catalog.ErrInvalid)
 	}
@@ -100,7 +112,7 @@ func (g *Ingester) OpenPackage(ctx context.Context, r api.OpenRequest) (api.Open
 		ID: catalog.NewPackageID(fault.Now()), IdempotencyKey: r.IdempotencyKey,
 		Product: r.Product, Version: r.Version, Labels: r.Labels, Comment: r.Comment,
 		LeaseMillis: catalog.PackageLease.Milliseconds(), At: fault.Now().UTC(), Policy: policy.Ref(),
-		Origin: g.origin(ctx), Sources: g.sourceReport(ctx, r),
+		Origin: g.origin(ctx), Sources: g.sourceReport(ctx, r), Incoming: o.incoming && g.fsm.Raised(),
 	}))
 	switch {
 	case err != nil && !policy.IsZero():
@@ -168,6 +180,7 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		if len(cmd.Files) == 0 {
 			return nil
 		}
+		cmd.NoBinary = g.fsm.Raised() && !slices.ContainsFunc(cmd.Files, mayBeBinary)
 		v, _, err := cluster.Value[raftfsm.AddFilesValue](g.cluster.ProposeForAgent(ctx, cmd))
 		if err != nil {
 			return err

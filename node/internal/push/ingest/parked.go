@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -18,16 +19,22 @@ const parkedSearch = 10 * time.Second
 // ParkFile stores one file for an open package on this node, for a protocol that names the file in a later request. It replaces an
 // earlier file. The node removes the file when the package is committed or expires, and when it stops.
 func (g *Ingester) ParkFile(ctx context.Context, id catalog.PackageID, r io.Reader) error {
-	if _, err := g.openPackage(ctx, id); err != nil {
-		return err
-	}
-	if err := g.refuses(); err != nil {
+	p, err := g.openPackage(ctx, id)
+	if err := cmp.Or(err, g.refuses()); err != nil {
 		return err
 	}
 	if _, err := g.parked.Expect(id, parkedName(id)); err != nil {
 		return err
 	}
-	return g.parked.Put(parkedName(id), requestBody{r})
+	marked, err := g.markIncoming(ctx, p)
+	if err != nil {
+		return err
+	}
+	err = g.parked.Put(parkedName(id), requestBody{r})
+	if marked && isRefusal(err) {
+		g.unmarkIncoming(ctx, id)
+	}
+	return err
 }
 
 // ReadParkedFile calls read with the file of ParkFile, from the member that has it. The error wraps catalog.ErrConflict if every

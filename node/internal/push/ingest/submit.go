@@ -29,20 +29,30 @@ func (g *Ingester) Submit(ctx context.Context, fill func(upload.Draft) (upload.D
 	d := g.newDraft()
 	defer d.close()
 	about, err := fill(d)
-	if err := cmp.Or(d.noTurn, err); err != nil { // a parser may have blamed the file for a failed read
-		return "", err
+	err = cmp.Or(d.noTurn, err) // a parser may have blamed the file for a failed read
+	if err == nil && len(d.files) == 0 {
+		err = upload.ErrNoFiles
 	}
-	if len(d.files) == 0 {
-		return "", upload.ErrNoFiles
+	if isRefusal(err) && about.Key != "" { // the protocol may have opened the package earlier
+		if p, _ := g.FindUpload(ctx, about.Product, about.Key); p.State == catalog.StateOpen && p.Incoming {
+			g.unmarkIncoming(ctx, p.ID)
+		}
+	}
+	if err != nil {
+		return "", err
 	}
 	if err := d.awaitTurn(ctx); err != nil {
 		return "", err
 	}
+	about.HasBinaries = true
 	p, err := g.OpenUpload(ctx, about)
 	if err != nil || p.State != catalog.StateOpen {
 		return p.Package, err
 	}
 	err = g.whileRenewing(ctx, p.Package, func(ctx context.Context) error { return g.commitFiles(ctx, p.Package, d.files) })
+	if isRefusal(err) && g.fsm.Raised() {
+		g.unmarkIncoming(ctx, p.Package)
+	}
 	if errors.Is(err, catalog.ErrConflict) {
 		if row, rerr := g.fsm.Package(p.Package); rerr == nil && row.CommittedIndex > 0 {
 			err = nil // another request with the same key was faster
@@ -68,7 +78,7 @@ func (g *Ingester) OpenUpload(ctx context.Context, about upload.Description) (ap
 		}
 		r.IdempotencyKey = freeKey
 	}
-	return g.OpenPackage(ctx, r)
+	return g.open(ctx, opening{r, about.HasBinaries})
 }
 
 // FindUpload returns the newest package of a product that has the key of an upload.Description, in any state. The catalog forgets

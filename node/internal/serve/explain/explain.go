@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate/exempt"
@@ -42,6 +43,8 @@ type Explainer struct {
 	peers     *peerapi.Client
 	upstreams Upstreams
 	waiversOf func(ctx context.Context, product string) (exempt.Waivers, error) // may be nil
+
+	fingerprintOf func(context.Context, catalog.Digest) (fingerprint.Fingerprint, error)
 }
 
 // New returns the Explainer of the node self.
@@ -89,16 +92,24 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 		return nil, err
 	}
 	f.findUpstream(ctx, all)
+	compareCtx, cancel := context.WithTimeout(ctx, compareTime)
+	defer cancel()
 	answers := make([]api.FindResponse, 0, len(queries))
-	for _, q := range all {
+	for i, q := range all {
 		if err := f.findSimilar(q); err != nil {
 			return nil, err
 		}
 		if err := f.noteExemption(ctx, q); err != nil {
 			return nil, err
 		}
+		if err := f.addComparison(compareCtx, q, queries[i].Local); err != nil {
+			return nil, err
+		}
 		q.out.Behind = f.behind
 		q.explain(f)
+		if err := f.addOccurrences(q, queries[i]); err != nil {
+			return nil, err
+		}
 		answers = append(answers, q.out)
 	}
 	return answers, nil
@@ -194,7 +205,10 @@ func (f *finder) lookUp(q *question) error {
 		}
 	}
 	q.out.Answer = q.answer()
-	return nil
+	if len(q.out.Found) > 0 {
+		return nil
+	}
+	return f.lookUpContent(q)
 }
 
 // lookUpPath adds the files that have any of the keys of one path. FSM.Find says which of them debuggers get.
@@ -270,11 +284,8 @@ func (f *finder) addFile(q *question, k symid.Key, c catalog.Candidate, selected
 	case c.State == catalog.StateGood && !selected:
 		answer = api.AnswerNeverSeen // debuggers get another file
 	case answer == api.AnswerServed:
-		if file.Served, err = f.reachable(c.Digest); err != nil {
+		if answer, err = f.markServed(&file); err != nil {
 			return err
-		}
-		if file.Unreachable = !file.Served; file.Unreachable {
-			answer = api.AnswerUnreachable
 		}
 	}
 	q.out.Found, q.foundAnswers = append(q.out.Found, file), append(q.foundAnswers, answer)
@@ -282,6 +293,15 @@ func (f *finder) addFile(q *question, k symid.Key, c catalog.Candidate, selected
 		q.best[path] = answer
 	}
 	return nil
+}
+
+// markServed marks the file that debuggers get as served or unreachable, and returns that answer.
+func (f *finder) markServed(file *api.FoundFile) (answer api.Answer, err error) {
+	file.Served, err = f.reachable(file.Digest)
+	if file.Unreachable = !file.Served; file.Unreachable {
+		return api.AnswerUnreachable, err
+	}
+	return api.AnswerServed, err
 }
 
 // keysWithID returns keys of a kind whose id begins with prefix.
@@ -299,7 +319,8 @@ func (f *finder) keysWithID(kind symid.Kind, prefix string) ([]symid.Key, error)
 	return keys, nil
 }
 
-// foundFile describes one file that has a key, and returns the answer that would follow from this file alone.
+// foundFile describes one file that has a key, and returns the answer that would follow from this file alone. If k is zero, it
+// uses the first key of the file.
 func (f *finder) foundFile(k symid.Key, c catalog.Candidate) (api.FoundFile, api.Answer, error) {
 	p, err := f.fsm.Package(c.Package)
 	if err != nil {
@@ -309,8 +330,14 @@ func (f *finder) foundFile(k symid.Key, c catalog.Candidate) (api.FoundFile, api
 	if err != nil {
 		return api.FoundFile{}, "", err
 	}
-	out := api.FoundFile{Path: file.Path, Key: shownPath(k), Digest: c.Digest, Candidate: c, Product: p.Product, Version: p.Version,
+	out := api.FoundFile{Path: file.Path, Digest: c.Digest, Candidate: c, Product: p.Product, Version: p.Version,
 		At: p.VerdictAt, Quality: file.Quality, Reason: PackageReason(f.Explainer.fsm, p), Findings: firstErrors(file.Findings)}
+	switch {
+	case k != symid.Key{}:
+		out.Key = shownPath(k)
+	case len(file.Keys) > 0:
+		out.Key = shownPath(file.Keys[0])
+	}
 	if len(out.Findings) == 0 {
 		out.Findings = firstErrors(p.Findings)
 	}

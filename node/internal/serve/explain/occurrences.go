@@ -1,8 +1,12 @@
 package explain
 
 import (
+	"errors"
+	"slices"
+
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/symid"
 	"symkeep/raftfsm/view"
 )
 
@@ -44,4 +48,56 @@ func countOccurrences(views view.Views, match *view.FileMatch, text string) (*ap
 		return nil, err
 	}
 	return &api.Occurrences{Releases: []api.PackageName{}, MoreReleases: true, OtherBuilds: count, Contains: text}, nil
+}
+
+// addOccurrences says which packages contain the files of an answer, and adds the files of the releases to it.
+func (f *finder) addOccurrences(q *question, query api.FindQuery) error {
+	hasSameCode := q.out.Code != nil && !q.out.Code.Pushed.IsZero()
+	text := q.out.Query
+	switch {
+	case len(q.out.Found) == 0 && hasSameCode: // renaming or stripping has changed the key
+		text = q.out.Code.Pushed.String()
+	case len(q.out.Found) == 0:
+		return nil
+	case slices.ContainsFunc(q.keys, func(k symid.Key) bool { return k.Kind == symid.KindSource }):
+		text = q.out.Found[0].Digest.String()
+	}
+	match, err := f.fsm.MatchFiles(text)
+	if err != nil {
+		return err
+	}
+	if query.Brief {
+		q.out.In, err = countOccurrences(f.fsm, match, text)
+		return err
+	}
+	if q.out.In, err = Occurrences(f.fsm, match, text); q.out.In == nil || len(q.out.Found) == 0 {
+		return err
+	}
+	for _, release := range q.out.In.Releases {
+		if slices.ContainsFunc(q.out.Found, func(file api.FoundFile) bool { return file.Candidate.Package == release.Package }) {
+			continue
+		}
+		switch file, _, err := f.matchedFile(match, release.Package); {
+		case err == nil:
+			q.out.Found = append(q.out.Found, file)
+		case !errors.Is(err, catalog.ErrNotFound): // otherwise it was removed since the lookup
+			return err
+		}
+	}
+	return nil
+}
+
+// matchedFile is foundFile for the matching file of a package.
+func (f *finder) matchedFile(match *view.FileMatch, id catalog.PackageID) (api.FoundFile, api.Answer, error) {
+	file, err := f.fsm.MatchIn(match, id)
+	if err != nil {
+		return api.FoundFile{}, "", err
+	}
+	var key symid.Key
+	if file.Key != "" {
+		if key, err = symid.ParseIndexKey(file.Key); err != nil {
+			return api.FoundFile{}, "", err
+		}
+	}
+	return f.foundFile(key, file.Candidate)
 }

@@ -106,7 +106,7 @@ type explanation struct {
 func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (out explanation, err error) {
 	queries := make([]api.FindQuery, len(found))
 	for i, m := range found {
-		queries[i] = api.FindQuery{Q: m.Key, Name: m.Module}
+		queries[i] = api.FindQuery{Q: m.Key, Name: m.Module, Brief: true}
 	}
 	answers, err := s.explainer.FindKeys(ctx, queries)
 	if err != nil {

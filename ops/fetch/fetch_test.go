@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"bytes"
+
+	"symkeep/internal/files/container/containertest"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/fulltest"
@@ -130,6 +133,26 @@ func TestLocalImages(t *testing.T) {
 		w.write("tiny.so", image)
 		w.run(core, ops.ExitOK, "set sysroot "+filepath.Join(w.dir, byNameDir))
 		w.wantStored(map[string][]byte{byID(id, ""): image, byID(id, ".debug"): debug, "by-name/*/tiny.so": image})
+	})
+}
+
+func TestSysrootImage(t *testing.T) {
+	simulate(t, func(w *world) {
+		image, id := fixture(w.t, "elf/tiny.stripped")
+		debug, _ := fixture(w.t, "elf/tiny.debug")
+		w.files["buildid/"+id+"/debuginfo"] = debug
+		core := w.write("core", symfiletest.Core(symfiletest.Mapping{Addr: 0x10000, Data: image, Path: "/lib/tiny.so"}))
+		archive := w.write("app.tar", []byte(containertest.OCIArchive([]containertest.Entry{{Name: "usr/lib/tiny.so.1", Body: string(image)}})))
+		w.sysroot = archive
+		w.run(core, ops.ExitOK, "1 of 1 module complete")
+		w.wantStored(map[string][]byte{byID(id, ""): image, byID(id, ".debug"): debug, "by-name/*/tiny.so": image})
+	})
+}
+
+func TestLongLogInFolder(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.write("logs/large.log", bytes.Repeat([]byte("a request was served\n"), 500_000))
+		w.run(filepath.Join(w.home, "logs"), ops.ExitUsage, "large.log", "larger than 8 MiB")
 	})
 }
 

@@ -138,6 +138,9 @@ func (s *survey) visit(ctx context.Context, f inputs.File) error {
 	switch {
 	case err != nil && (f.Named || walk.IsSymbolName(name) || dumps.HasCrashName(name) || dumps.StartsLikeDump(f.Content) || errors.As(err, new(*os.PathError))):
 		return s.enqueue(ctx, surveyed{name: f.Name, problem: strings.TrimPrefix(err.Error(), name+": ")})
+	case errors.Is(err, dumps.ErrLongText) && dumps.StartsLikeText(f.Content):
+		render.Wrap(s.env.Stderr, "warning: ", fmt.Sprintf("did not search %s: %v", f.Name, err))
+		return nil
 	case err != nil:
 		s.skipped++
 		return nil

@@ -53,7 +53,7 @@ func TestLongListInBrowser(t *testing.T) {
 	}
 	o.do("filter on a later page", o.open("releases?product=shop&offset=50&releases_row=50"), at("51–100"),
 		chromedp.SendKeys("main [name=search]", "2.24"+kb.Enter), shows(".toolbar", "10 versions"))
-	o.do("find the releases of a file", o.open("modules/shop.so.sym"), shows("#builds", "shop 1.0"),
+	o.do("find the releases of a file", o.open("modules/shop.so"), shows("#builds", "shop 1.0"),
 		click("249 other packages"), at("1–50"))
 
 	if r := mustRun(t, 0, "", "package", "list", "--server", o.node.url(), "--token-file", o.tokenFile, "--product", "shop"); !strings.Contains(r.stderr, "showing 50 of 250 packages; use --limit 0") {

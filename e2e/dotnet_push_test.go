@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/files/container/containertest"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // These tests use generated files, so they need no .NET SDK. dotnet_publish_test.go repeats the main cases with a real one.
@@ -81,6 +82,7 @@ func (n dotnetNode) wantServed(t *testing.T, path string, want []byte) {
 }
 
 func TestDotnetPush(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	n := dotnetNode{newCluster(t, 1, nil).nodes[0]}
 	t.Run("clients", n.clients)

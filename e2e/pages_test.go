@@ -24,6 +24,7 @@ const hostileName = `<img src=x onerror=document.title="hacked">=1+1`
 
 // TestPages uses the web interface of three nodes in a browser. With SYMKEEP_PICTURES=DIR it writes a picture of each page.
 func TestPages(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	a, b := c.nodes[0], c.nodes[1]

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/store/bucket/directory"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -271,6 +272,7 @@ func TestBackupDirOnDataDisk(t *testing.T) {
 }
 
 func TestBackupDirInCluster(t *testing.T) {
+	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
 		c, dir, local := &bucketCluster{}, memoryDir(t), memoryDir(t)
 		var mounts [3]mount

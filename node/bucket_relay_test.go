@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -343,6 +344,7 @@ func (c wiredCluster) readForms(f content, cache *blobstore.Cache) {
 }
 
 func TestColdReadersShareDownload(t *testing.T) {
+	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
 		c, small, large := startWiredCluster(t, 1, 1), breakpad(1, 3000), breakpad(2, 22<<20)
 		awaitSpools := func(want int) {

@@ -197,6 +197,7 @@ func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { retu
 // TestBucketTruncatedMisses truncates every response "no such key", so the end of the chain is unknown. The cluster must delete
 // nothing meanwhile, and resume by itself.
 func TestBucketTruncatedMisses(t *testing.T) {
+	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
 		m, kept := foundMachine(t, raftfsm.MaxFeature), breakpad(1, 300)
 		var truncating atomic.Bool

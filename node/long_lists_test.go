@@ -124,9 +124,7 @@ func TestEveryPageIsInListPages(t *testing.T) {
 // TestLongLists visits every page with more rows than it shows. It follows the links to the next pages, and compares the exports from
 // the first and the last page with the API.
 func TestLongLists(t *testing.T) {
-	if !fulltest.Enabled {
-		t.Skip("needs the slow tag")
-	}
+	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
 		l := newLongLists(t)
 		for page, checks := range listPages {

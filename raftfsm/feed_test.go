@@ -42,7 +42,7 @@ func TestFeed(t *testing.T) {
 	}
 	expect()
 	w.upload(1, 1)
-	expect(raftfsm.PackageOpened, raftfsm.BlobHolders)
+	expect(raftfsm.PackageOpened, raftfsm.PackageListed, raftfsm.BlobHolders)
 	w.ok(raftfsm.CommitPackage{Package: pkg(1), Files: 1, At: at})
 	expect(raftfsm.PackageCommitted)
 	w.judge(1, nil, report(0, 1, key("a.pdb", 1)))
@@ -58,7 +58,7 @@ func TestFeed(t *testing.T) {
 	w.ok(raftfsm.RetireBlobs{Blobs: []raftfsm.Retiree{{Digest: dig(1), Gen: 1}}})
 	expect(raftfsm.PackagePurged, raftfsm.BlobIdle, raftfsm.BlobRetired)
 	w.stick(2)
-	expect(raftfsm.PackageOpened, raftfsm.BlobHolders, raftfsm.PackageCommitted, raftfsm.PackageClaimed, raftfsm.PackageStuck, raftfsm.NoticeChanged)
+	expect(raftfsm.PackageOpened, raftfsm.PackageListed, raftfsm.BlobHolders, raftfsm.PackageCommitted, raftfsm.PackageClaimed, raftfsm.PackageStuck, raftfsm.NoticeChanged)
 	w.ok(open(3))
 	w.pass(3_600_001)
 	expect(raftfsm.PackageOpened, raftfsm.PackageExpired)

@@ -27,8 +27,9 @@ var releasedResults = []string{
 }
 
 func TestIndexGivesReleasedResults(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
-	for seed, want := range releasedResults[:fulltest.Rounds(1, len(releasedResults))] {
+	for seed, want := range releasedResults {
 		if got := compareIndexes(t, uint64(seed), historyLevels(uint64(seed)), historyExtras{}); got != want {
 			t.Errorf("seed %d: the results have the checksum %s, want %s", seed, got, want)
 		}
@@ -37,9 +38,7 @@ func TestIndexGivesReleasedResults(t *testing.T) {
 
 func TestIndexChangesNoResults(t *testing.T) {
 	t.Parallel()
-	if !fulltest.Enabled {
-		t.Skip("needs the slow tag")
-	}
+	fulltest.Only(t)
 	for seed := range 2 {
 		extras := historyExtras{startEra: pinAndExpire, openPackage: varyVersionAndLabels}
 		compareIndexes(t, uint64(100+seed), slices.Repeat([]int{raftfsm.MaxFeature}, 6), extras)

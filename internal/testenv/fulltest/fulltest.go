@@ -4,8 +4,17 @@ package fulltest
 
 import (
 	"os"
+	"testing"
 	"time"
 )
+
+// Only skips a test unless the tag slow is set. It is for an expensive test in a file whose other tests or helpers are quick.
+func Only(t *testing.T) {
+	t.Helper()
+	if !Enabled {
+		t.Skip("needs the slow tag")
+	}
+}
 
 // Timed reports whether a test may rely on real time. That needs the tag slow, because "make test" must pass on a busy machine.
 // scripts/test.sh sets SYMKEEP_TEST_BUSY while packages run side by side, and later runs each package that calls Timed or TooSlow

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 
+	"errors"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -47,11 +48,10 @@ func readLegacy(r io.Reader, found *mappings) error {
 				}
 			}
 		}
-		switch err { //nolint:errorlint // ReadSlice doesn't wrap these
-		case nil, bufio.ErrBufferFull:
-		case io.EOF:
+		if errors.Is(err, io.EOF) {
 			return nil
-		default:
+		}
+		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			return err
 		}
 	}

@@ -40,6 +40,7 @@ if runs groups; then needs="$needs debuggers clients compilers stacktexts wine c
 if runs bucket bucket-memory; then needs="$needs node buckets"; fi
 if runs stacks; then needs="$needs debuggers clients compilers m32 arm64 wine node truth"; fi
 if runs push nightly farm; then needs="$needs debuggers node truth"; fi
+if runs debuginfod; then needs="$needs debuggers cab"; fi
 if runs studio; then needs="$needs debuggers compilers"; fi
 # shellcheck disable=SC2086 # needs is a list
 scripts/need.sh $needs

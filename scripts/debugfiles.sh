@@ -8,8 +8,8 @@ if [ ! -d "$dir" ]; then
 	work=$(mktemp -d "$dir.XXXXXX")
 	trap 'rm -rf "$work"' EXIT
 	mkdir "$work/files"
-	(cd "$work" && apt-get download -q libc6-dbg python3.11-dbg >&2)
-	for package in "$work"/*.deb; do
+	for name in libc6-dbg python3.11-dbg; do
+		package=$("$(dirname "$0")/deb.sh" $name)
 		dpkg -x "$package" "$work/root"
 	done
 	objcopy --version >/dev/null

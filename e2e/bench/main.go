@@ -68,7 +68,8 @@ type part struct {
 }
 
 var parts = []part{
-	{"serve", serve}, {"first", firstDownloads}, {"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
+	{"serve", serve}, {"first", firstDownloads}, {"debuginfod", againstDebuginfod},
+	{"pack", pack}, {"push", push}, {"memory", memory}, {"index", index}, {"years", tenYears},
 	{"symbolicate", symbolicate}, {"stacks", stacks}, {"crashes", crashGroups}, {"groups", plantedBugs},
 	{"bucket", bucketSpeed}, {"bucket-memory", withBucket((*bucketStage).hugeFile)},
 	{"nightly", nightly}, {"farm", farm}, {"studio", studio}, {"share", shareLatency}, {"backlog", backlog},

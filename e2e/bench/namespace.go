@@ -43,12 +43,12 @@ func isolated(ctx context.Context, cfg config, t *table, name string, run func()
 	return nil
 }
 
-// limitLoopback makes the loopback interface as fast as Gigabit Ethernet. Call it only within isolated.
-func limitLoopback(ctx context.Context) error {
+// limitLoopback makes the loopback interface like Ethernet with a rate such as 1gbit. Call it only within isolated.
+func limitLoopback(ctx context.Context, rate string) error {
 	if err := runTool(ctx, "ip", "link", "set", "lo", "mtu", "1500"); err != nil {
 		return err
 	}
-	return runTool(ctx, "tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", "1gbit", "burst", "128kb", "latency", "100ms")
+	return runTool(ctx, "tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", rate, "burst", "128kb", "latency", "100ms")
 }
 
 func runTool(ctx context.Context, name string, args ...string) error {

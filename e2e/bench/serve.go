@@ -55,7 +55,7 @@ func serve(ctx context.Context, cfg config, t *table) error {
 		return err
 	}
 	defer nginx.stop()
-	servers := []*server{{n.process, "symkeep", n.addr}, nginx}
+	servers := []*server{n.server(), nginx}
 	for _, j := range jobs {
 		if err := j.copyAnswers(ctx, n, root); err != nil {
 			return err

@@ -57,8 +57,8 @@ func symbolicate(ctx context.Context, cfg config, t *table) error {
 }
 
 // runScript returns the line that a script prints.
-func runScript(ctx context.Context, path string) (string, error) {
-	cmd := exec.CommandContext(ctx, path)
+func runScript(ctx context.Context, path string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -71,6 +71,15 @@ func (n *node) start(ctx context.Context) error {
 	return n.await(ctx, n.url()+"/readyz", isOK)
 }
 
+// restart empties the caches in the node's memory.
+func (n *node) restart(ctx context.Context) error {
+	n.stop()
+	return n.start(ctx)
+}
+
+// server returns the node's current process as the target of a load.
+func (n *node) server() *server { return &server{n.process, "symkeep", n.addr} }
+
 func (n *node) url() string { return "http://" + n.addr }
 
 // push sends a folder and fails unless it is found good.

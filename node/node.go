@@ -125,6 +125,7 @@ type Node struct {
 	symbols        *symbolicate.Service
 	fileReader     *child.KeyReader
 	childMemory    *child.Budget // shared by validation and indexing
+	examiner       *child.Examiner
 	tokenRegistry  *tokens.Registry
 	signIn         *oidc.SignIn // nil if people can log in only with a token
 	notifier       *notifications.Service

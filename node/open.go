@@ -53,6 +53,7 @@ func New(cfg Config) (n *Node, err error) {
 	}
 	n.end = newEnding()
 	n.childMemory = child.NewBudget(cfg.ValidatorMemory)
+	n.examiner = n.childRunner().NewExaminer()
 	defer func() {
 		if err != nil {
 			err = errors.Join(adviseRepair(cfg.DataDir, err), n.Close())

@@ -112,6 +112,7 @@ func (n *Node) Close() error {
 		n.peers.Close()
 	}
 	n.backupFiles.Close()
+	n.examiner.Close()
 	for _, ln := range []net.Listener{n.httpLn, n.peerLn} {
 		if ln != nil {
 			if err := ln.Close(); !errors.Is(err, net.ErrClosed) {

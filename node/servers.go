@@ -148,7 +148,7 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 	}
 	served, err = debugger.Mount(s, debugger.Config{
 		Locator: n.locator, Blobs: n.replicas, Cache: n.cache, Origins: n.cfg.CORSOrigins, Misses: n.missingSymbols.Misses(), Used: n.retainer.Used, Requests: n.reporter.RecentRequests(),
-		EmbedsSource: n.childRunner().EmbedsSource, Fingerprint: n.childRunner().Fingerprint, Upstreams: n.upstreams, Profiler: profiler.New(n.openByDebugID),
+		EmbedsSource: n.examiner.EmbedsSource, Fingerprint: n.examiner.Fingerprint, Upstreams: n.upstreams, Profiler: profiler.New(n.openByDebugID),
 	})
 	if err != nil {
 		return nil, nil, err

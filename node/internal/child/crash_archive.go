@@ -95,7 +95,7 @@ type crashSession struct {
 func (s *crashSession) read(ctx context.Context, c crashRequest) (dumps.Content, error) {
 	if !s.session.isRunning() {
 		s.close()
-		s.session = s.runner.forUploads().startSession(ctx, job{timeout: keysTime, maxAnswer: answerBase + api.MaxCrashBody})
+		s.session = s.runner.forUploads().withoutAlarms().startSession(ctx, job{timeout: keysTime, maxAnswer: answerBase + api.MaxCrashBody})
 	}
 	if content := s.session.ask(ctx, requestLine{Crash: &c}).Content; content != nil {
 		return *content, nil

@@ -55,7 +55,7 @@ func (i *Indexer) start(ctx context.Context) {
 	if i.runner.Budget != nil {
 		j.share = i.runner.Budget.Start()
 	}
-	i.session = i.runner.startSession(ctx, j)
+	i.session = i.runner.withoutAlarms().startSession(ctx, j)
 }
 
 // answerIndexes answers each job of an Indexer with a line. It returns when no job has arrived for a while, so an idle node has no child.

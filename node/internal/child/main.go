@@ -46,10 +46,8 @@ func runJob(ctx context.Context, r request, a *answer) (lastAnswer, error) {
 		return answerFetched(ctx, *first.Fetched, r)
 	case first.Index != nil:
 		return answerIndex(ctx, first, r, a)
-	case first.Embedded != nil:
-		return answerEmbedded(ctx, *first.Embedded, r, a)
-	case first.Fingerprint != nil:
-		return answerFingerprint(*first.Fingerprint, r, a)
+	case first.Embedded != nil, first.Fingerprint != nil:
+		return answerExaminations(ctx, first, r, a)
 	default:
 		return answerValidation(ctx, first, r, a)
 	}

@@ -1,12 +1,9 @@
 package child
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"symkeep/internal/sys/lru"
 )
@@ -24,36 +21,16 @@ type nodeFileRequest struct {
 	Size int64 `json:"size"`
 }
 
-// runOnFile runs the job that request selects, and sends it blocks of a file.
-func (r Runner) runOnFile(ctx context.Context, subject string, request requestLine, file io.ReaderAt, size int64) (*lastAnswer, error) {
-	timeout := timeBase + time.Duration(size>>20)*timePerMiB
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	blocks := make(chan requestLine)
-	var readErr error
-	sendBlock := func(l answerLine) error {
-		if l.Block == nil || *l.Block < 0 || *l.Block > size/blockSize {
-			return errors.New("expected the number of a block")
-		}
-		off := *l.Block * blockSize
-		data := make([]byte, min(blockSize, size-off))
-		if n, err := file.ReadAt(data, off); n < len(data) {
-			readErr = err
-			return err
-		}
-		select {
-		case blocks <- requestLine{Block: data}:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// readBlock returns the block that a child has asked for.
+func readBlock(file io.ReaderAt, size, no int64) ([]byte, error) {
+	if no < 0 || no > size/blockSize {
+		return nil, fmt.Errorf("%w: it asked for block %d of a file of %d bytes", ErrDied, no, size)
 	}
-	request.End = true
-	last, err := r.run(ctx, job{subject: subject, request: []requestLine{request}, more: blocks, timeout: timeout, maxAnswer: answerBase, receive: sendBlock})
-	if err != nil {
-		return nil, cmp.Or(readErr, err)
+	block := make([]byte, min(blockSize, size-no*blockSize))
+	if n, err := file.ReadAt(block, no*blockSize); n < len(block) {
+		return nil, err
 	}
-	return last, nil
+	return block, nil
 }
 
 // A nodeFile is a file that the child reads through the node.

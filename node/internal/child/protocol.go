@@ -5,7 +5,6 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
-	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/validate"
 )
 
@@ -29,21 +28,22 @@ type requestLine struct {
 
 	Index *Index `json:"index,omitempty"` // in the only line of a request to build an index, with End, or in each line of an Indexer
 
-	Fingerprint *nodeFileRequest `json:"fingerprint,omitempty"` // in the first line of a request to hash the code of a file
-	Embedded    *nodeFileRequest `json:"embedded,omitempty"`    // in the first line of a request to search a file for source code
+	Fingerprint *nodeFileRequest `json:"fingerprint,omitempty"` // in the first line of an Examiner's job to hash the code of a file
+	Embedded    *nodeFileRequest `json:"embedded,omitempty"`    // in the first line of its job to search a file for source code
 	Block       []byte           `json:"block,omitempty"`       // in the lines that follow these, in response to answerLine.Block
 }
 
 // An answerLine is one line that the child writes. Each line has one of the fields. A node ignores lines with unknown
 // fields.
 type answerLine struct {
-	Checked int                 `json:"checked,omitempty"` // files checked so far
-	File    *catalog.FileReport `json:"file,omitempty"`
-	Result  *Result             `json:"keep,omitempty"`
-	Content *dumps.Content      `json:"content,omitempty"` // of one file of a crashSession
-	Index   *indexAnswer        `json:"index,omitempty"`   // of one job of an Indexer
-	Block   *int64              `json:"block,omitempty"`   // the number of a block that the child needs
-	Done    *lastAnswer         `json:"done,omitempty"`    // the last line
+	Checked  int                 `json:"checked,omitempty"` // files checked so far
+	File     *catalog.FileReport `json:"file,omitempty"`
+	Result   *Result             `json:"keep,omitempty"`
+	Content  *dumps.Content      `json:"content,omitempty"`  // of one file of a crashSession
+	Index    *indexAnswer        `json:"index,omitempty"`    // of one job of an Indexer
+	Examined *examination        `json:"examined,omitempty"` // of one job of an Examiner
+	Block    *int64              `json:"block,omitempty"`    // the number of a block that the child needs
+	Done     *lastAnswer         `json:"done,omitempty"`     // the last line
 }
 
 // errNoResult means that a lastAnswer lacks the result of its job, which a child of another version may not know.
@@ -64,7 +64,4 @@ type lastAnswer struct {
 
 	Fetched *fetchedAnswer `json:"fetched,omitempty"`
 	Index   *indexAnswer   `json:"index,omitempty"`
-	Embeds  *bool          `json:"embeds,omitempty"`
-
-	Fingerprint fingerprint.Fingerprint `json:"fingerprint,omitempty"`
 }

@@ -2,12 +2,13 @@ package child
 
 import "context"
 
-// A session is a child that answers one request after another, each with one line. It does not say why the child has ended, because
-// earlier requests may have used up its limits. To find out, repeat the request in a new child. It is not safe for concurrent use.
+// A session is a child that answers one request after another, each with one line. If the child ends, earlier requests may have used
+// up its limits, so repeat the request in a new child. It is not safe for concurrent use.
 type session struct {
 	requests chan requestLine
 	answers  chan answerLine
 	ended    chan struct{} // closed when the child has ended
+	err      error         // why it has ended
 	cancel   context.CancelFunc
 }
 
@@ -17,7 +18,7 @@ func (r Runner) startSession(ctx context.Context, j job) *session {
 	s := &session{requests: make(chan requestLine, 1), answers: make(chan answerLine), ended: make(chan struct{}), cancel: cancel}
 	j.more = s.requests
 	j.receive = func(l answerLine) error {
-		if l.Content == nil && l.Index == nil {
+		if l.Content == nil && l.Index == nil && l.Examined == nil && l.Block == nil {
 			return nil
 		}
 		select {
@@ -27,15 +28,20 @@ func (r Runner) startSession(ctx context.Context, j job) *session {
 			return ctx.Err()
 		}
 	}
-	r.OverMemory = nil // the repeated request reports it
 	go func() {
 		defer close(s.ended)
 		if j.share != nil {
 			defer j.share.Finish()
 		}
-		_, _ = r.run(ctx, j)
+		_, s.err = r.run(ctx, j)
 	}()
 	return s
+}
+
+// withoutAlarms returns a runner for a session whose failed requests are repeated in a child of their own, which reports a lack of memory.
+func (r Runner) withoutAlarms() Runner {
+	r.OverMemory = nil
+	return r
 }
 
 // isRunning reports whether the session can take a request. s may be nil.

@@ -1,0 +1,63 @@
+package child
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"symkeep/internal/symfile/symfiletest"
+	"symkeep/node/nodetest/childtest"
+)
+
+// brokenAfter fails all reads from an offset on.
+type brokenAfter struct {
+	io.ReaderAt
+	end int64
+}
+
+func (r brokenAfter) ReadAt(p []byte, off int64) (int, error) {
+	if off >= r.end {
+		return 0, os.ErrClosed
+	}
+	return r.ReaderAt.ReadAt(p, off)
+}
+
+// TestExaminer expects that one child examines files in a row, and that a failed job does not affect the next one.
+func TestExaminer(t *testing.T) {
+	t.Parallel()
+	behaviour := filepath.Join(t.TempDir(), "behaviour")
+	if err := os.WriteFile(behaviour, []byte(`die on "fingerprint"`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e := Runner{Command: childtest.Command(t, behaviour), Memory: 1 << 30}.NewExaminer()
+	defer e.Close()
+	pdbWith := func(stream string) *bytes.Reader {
+		return bytes.NewReader(symfiletest.PDB{Named: []string{stream}, BlockSize: 32 << 10}.Bytes()) // several blocks of the protocol
+	}
+	embedding, indexed := pdbWith("/src/files/app.c"), pdbWith("srcsrv")
+	searchBoth := func(wantStarts int) {
+		t.Helper()
+		for file, want := range map[*bytes.Reader]bool{embedding: true, indexed: false} {
+			if got, err := e.EmbedsSource(t.Context(), file, file.Size()); got != want || err != nil {
+				t.Errorf("EmbedsSource = %t, %v, want %t", got, err, want)
+			}
+		}
+		if got := childtest.Starts(behaviour); got != wantStarts {
+			t.Errorf("%d children have started, want %d", got, wantStarts)
+		}
+	}
+	searchBoth(1)
+
+	if _, err := e.EmbedsSource(t.Context(), brokenAfter{embedding, blockSize}, embedding.Size()); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("after a failed read, EmbedsSource = %v, want its error", err)
+	}
+	searchBoth(2)
+
+	if _, err := e.Fingerprint(t.Context(), indexed, indexed.Size()); !errors.Is(err, ErrDied) {
+		t.Errorf("a job that crashes the waiting child and a new one returns %v, want ErrDied", err)
+	}
+	searchBoth(4)
+}

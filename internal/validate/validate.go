@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -118,9 +119,9 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 	var checked atomic.Int64
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(min(opt.Workers, runtime.GOMAXPROCS(0)))
-	for i, f := range files {
+	for _, i := range largestFirst(files) {
 		g.Go(func() (err error) {
-			p.subjects[i], err = p.check(gctx, f)
+			p.subjects[i], err = p.check(gctx, files[i])
 			if n := int(checked.Add(1)); opt.Checked != nil {
 				opt.Checked(n)
 			}
@@ -151,6 +152,16 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 	var err error
 	report.OtherCode, err = p.findOtherCode()
 	return report, err
+}
+
+// largestFirst returns the indexes of files in the order in which they are checked, so that no large file is left for the end.
+func largestFirst(files []File) []int {
+	order := make([]int, len(files))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(files[b].Size, files[a].Size) })
+	return order
 }
 
 // Findings returns what Package finds in one file that is alone.

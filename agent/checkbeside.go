@@ -8,22 +8,33 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 )
 
-// checkRate limits how long a commit waits for the check on this machine: for one second after the uploads began, and another
-// second for that many bytes.
-const checkRate = 500 << 20
+const (
+	// checkDelay is how long a push that waits for its verdict uploads before it starts the check on this machine. After a shorter upload,
+	// the verdict has the errors just as soon, and the check would only slow the upload down.
+	checkDelay = 2 * time.Second
+
+	// checkRate limits how long the commit of a push without a verdict waits for that check: for one second after the uploads began, and
+	// another second for that many bytes.
+	checkRate = 500 << 20
+)
 
 // checkBeside checks the files with new content on this machine while they are sent, and reports errors as soon as it has found
-// them. await waits a limited time for the check, and stop ends it.
+// them. The caller calls await before the commit, and stop to end the check.
 func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await, stop func()) {
 	files, bytes := p.newFiles(lacking)
 	if p.cfg.FailFast || p.cfg.LeaveOut { // these two have checked all files
 		return func() {}, func() {}
 	}
+	delay, patience := checkDelay, time.Duration(0)
+	if p.cfg.NoWait {
+		delay, patience = 0, time.Second+time.Duration(bytes/checkRate)*time.Second
+	}
 	ctx, cancel := context.WithCancel(ctx)
-	waiting, done := context.WithTimeout(ctx, time.Second+time.Duration(bytes/checkRate)*time.Second)
+	waiting, done := context.WithTimeout(ctx, patience)
 	var checking sync.WaitGroup
 	checking.Go(func() {
 		defer done()
@@ -32,7 +43,7 @@ func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await
 			cfg.Sources = nil
 			files = slices.DeleteFunc(files, func(f File) bool { return f.Source != "" })
 		}
-		if len(files) == 0 {
+		if len(files) == 0 || !sleep.For(ctx, delay) {
 			return
 		}
 		r, err := checkAsCluster(ctx, files, cfg, p.servers.list, silence{})

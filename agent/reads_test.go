@@ -1,11 +1,14 @@
 package agent_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"symkeep/agent"
+	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 )
 
@@ -32,17 +35,33 @@ func TestSkipIgnored(t *testing.T) {
 	}
 }
 
-// TestKnownContentIsNotChecked pushes a good and a faulty file. The check on this machine finds the error only if that file is new.
-func TestKnownContentIsNotChecked(t *testing.T) {
+// slowCommit is a server on which a push takes a while.
+type slowCommit struct {
+	agent.Server
+	delay time.Duration
+}
+
+func (s slowCommit) Commit(ctx context.Context, id catalog.PackageID, r api.CommitRequest) (api.CommitResponse, error) {
+	time.Sleep(s.delay)
+	return s.Server.Commit(ctx, id, r)
+}
+
+// TestEarlyErrors pushes a good and a faulty file. The check on this machine finds the error only if that file is new, and if the
+// push is slow.
+func TestEarlyErrors(t *testing.T) {
 	files := map[string]string{"good.sym": string(sym("a", 1, 0)), "page.pdb": "<html>login</html>"}
-	for known, want := range map[string]int{"good.sym": 1, "page.pdb": 0} {
+	for _, tt := range []struct {
+		known string
+		delay time.Duration
+		want  int
+	}{{"good.sym", 3 * time.Second, 1}, {"page.pdb", 3 * time.Second, 0}, {"good.sym", time.Second, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			c, servers := simulatedNode(t)
-			c.Put([]byte(files[known]))
+			c.Put([]byte(files[tt.known]))
 			var told events
-			r, err := agent.Push(t.Context(), config(tree(t, files)), servers, &told)
-			if got := len(told.of(agent.EventFound)); err != nil || r.Verdict != catalog.Failed || got != want {
-				t.Errorf("the cluster has %s: Push = %s, %v with %d early reports, want failed with %d", known, r.Verdict, err, got, want)
+			r, err := agent.Push(t.Context(), config(tree(t, files)), []agent.Server{slowCommit{servers[0], tt.delay}}, &told)
+			if got := len(told.of(agent.EventFound)); err != nil || r.Verdict != catalog.Failed || got != tt.want {
+				t.Errorf("%+v: Push = %s, %v with %d early reports, want failed", tt, r.Verdict, err, got)
 			}
 		})
 	}

@@ -51,7 +51,7 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 			"Each validation finding has a code, listed by `symkeep findings`. Use --allow to treat an error\n" +
 			"as a warning, and --deny to treat a warning as an error. You cannot allow a code that the\n" +
 			"cluster's policy denies.\n\n" +
-			"New files are also checked locally during the upload. If there are errors, the push still\n" +
+			"New files are also checked locally during a long upload. If there are errors, the push still\n" +
 			"continues so that the cluster can record the failure and send notifications. Use --fail-fast to\n" +
 			"check everything first and upload nothing if there are errors.\n\n" +
 			"In GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity and Buildkite, the branch, tag,\n" +

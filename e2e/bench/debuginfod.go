@@ -32,6 +32,9 @@ func againstDebuginfod(ctx context.Context, cfg config, t *table) error {
 	})
 }
 
+// asStranger has the flags that make curl a client that may not read sources, like a debugger without a token.
+var asStranger = []string{"--header", "X-Forwarded-For: 192.0.2.1"}
+
 // A contest is the comparison of nodes with debuginfod.
 type contest struct {
 	cfg   config
@@ -59,6 +62,10 @@ func (c contest) onPackage(ctx context.Context, deb string) error {
 	}
 	return c.withServers(ctx, "extracted", deb, "-F", root, func(n *node, peer *debuginfod) error {
 		if err := c.firstDownload(ctx, "debuginfod serves from a directory", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
+			return err
+		}
+		err := c.firstDownload(ctx, "the same, and the node searches each file for embedded source code", n, peer, files, c.cfg.rounds, asStranger...)
+		if err != nil {
 			return err
 		}
 		return c.rates(ctx, n, peer, files)
@@ -159,12 +166,12 @@ func (c contest) timeScan(ctx context.Context, pool string, served download) (se
 }
 
 // firstDownload measures the download of each file from servers with empty caches. curl accepts compression, as libdebuginfod does.
-func (c contest) firstDownload(ctx context.Context, name string, n *node, peer *debuginfod, files []*file, pairs int) error {
+func (c contest) firstDownload(ctx context.Context, name string, n *node, peer *debuginfod, files []*file, pairs int, flags ...string) error {
 	all, err := downloadOf(files)
 	if err != nil {
 		return err
 	}
-	all = all.with("--compressed")
+	all = all.with("--compressed").with(flags...)
 	if err := errors.Join(all.verify(ctx, n.url()), all.verify(ctx, peer.url())); err != nil {
 		return err
 	}

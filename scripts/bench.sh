@@ -36,6 +36,7 @@ fi
 needs=bench
 if runs symbolicate; then needs="$needs debuggers samply"; fi
 if runs crashes; then needs="$needs debuggers clients compilers node"; fi
+if runs costs; then needs="$needs costs"; fi
 if runs groups; then needs="$needs debuggers clients compilers stacktexts wine causes planted"; fi
 if runs bucket bucket-memory; then needs="$needs node buckets"; fi
 if runs stacks; then needs="$needs debuggers clients compilers m32 arm64 wine node truth"; fi

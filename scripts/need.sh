@@ -39,6 +39,7 @@
 #   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
 #   kubernetes a static busybox; with micromamba also the control plane, kubectl and etcd in CACHE/kubernetes, and Traefik; wants net and curl
 #   bench      nginx and rsync, which make bench compares with, and the tools that generate its load
+#   costs      gcc, binutils, git and gzip, for the costs part of make bench
 #   images     Buildah, and as root another release of Debian in CACHE/debian-RELEASE
 #
 # CACHE is the folder that scripts/cachedir.sh prints.
@@ -97,6 +98,7 @@ commands() {
 	firmware) echo "arm-none-eabi-gcc riscv64-linux-gnu-gcc qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wineserver" ;;
 	kubernetes) echo "busybox openssl" ;;
+	costs) echo "gcc objcopy strip addr2line git gzip" ;;
 	bench) echo "nginx wrk curl openssl objcopy tc rsync" ;;
 	*) return 1 ;;
 	esac
@@ -136,6 +138,7 @@ packages() {
 	firmware) echo "gcc-arm-none-eabi gcc-riscv64-linux-gnu qemu-system-arm gdb-multiarch" ;;
 	wine) echo "wine wine64" ;;
 	kubernetes) echo "busybox-static openssl" ;;
+	costs) echo "gcc libc6-dev binutils git gzip" ;;
 	bench) echo "nginx-light wrk curl openssl binutils iproute2 rsync" ;;
 	esac
 }

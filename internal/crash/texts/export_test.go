@@ -19,3 +19,6 @@ func QuickTestMisses(text string) bool {
 	_, err := parsePlain(pasted{raw: text, plain: plain}, ExactOffsets)
 	return !errors.Is(err, ErrNoFrames)
 }
+
+// Excerpt returns the lines of a text that the forms read first.
+var Excerpt = excerpt

@@ -99,12 +99,14 @@ func hasBareAddress(line string) bool {
 	return found && len(before)-len(strings.TrimRight(before, hexCharacters)) >= digits
 }
 
-// hasWindowsModule finds app.exe!main, app!main after WinDbg's columns, and the first field of a Windows event.
+// hasWindowsModule finds app.exe!main, app!main after WinDbg's columns, and the first field of a Windows event. No form has a blank
+// before the "!", unlike the "a != b" of source code.
 func hasWindowsModule(line string) bool {
-	if before, _, found := strings.Cut(line, "!"); found && (strings.Contains(before, ".") || strings.ContainsAny(before, "0123456789")) {
-		return true
+	before := line[:max(0, strings.LastIndexByte(line, '!'))]
+	for strings.HasSuffix(before, " ") {
+		before = before[:max(0, strings.LastIndexByte(before, '!'))]
 	}
-	return hasModuleName(line)
+	return strings.ContainsAny(before, ".0123456789") || hasModuleName(line)
 }
 
 // isManagedFrame finds the frames of .NET and Mono, such as "at App.Main()".

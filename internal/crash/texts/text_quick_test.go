@@ -50,3 +50,15 @@ func TestCrashAmongOtherData(t *testing.T) {
 		}
 	}
 }
+
+// Source code is the most common text beside binaries, so its operators must not look like WinDbg's app!main.
+func TestExcerptSkipsSourceCode(t *testing.T) {
+	const code = "if err := f.Close(); err != nil {\nif (p.size > 0 && !p.done && n != 2) {\n"
+	if got := texts.Excerpt(code); got != "" {
+		t.Errorf("the excerpt is %q, want none", got)
+	}
+	const frame = "00 != 1 app!main != \n"
+	if got := texts.Excerpt(code + frame); got != frame {
+		t.Errorf("the excerpt is %q, want %q", got, frame)
+	}
+}

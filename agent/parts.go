@@ -38,8 +38,7 @@ type partSender struct {
 	limit       *partLimit
 }
 
-// uploadInParts uploads files while it compresses them. It defers files that another push is sending, and polls them after the rest,
-// until they are stored or the node lets this push take over.
+// uploadInParts uploads files while it compresses them.
 func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 	sender := &partSender{
 		push:        p,
@@ -55,8 +54,18 @@ func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 	for _, f := range files {
 		pending = append(pending, &partUpload{partSender: sender, file: f, encoding: encoding})
 	}
+	large, batches := planBatches(pending)
+	g, gctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return sender.uploadSingly(gctx, large) })
+	g.Go(func() error { return sender.uploadSingly(gctx, sender.uploadBatches(gctx, batches)) })
+	return g.Wait()
+}
+
+// uploadSingly uploads each file in requests of its own. It defers files that another push is sending, and polls them after the rest,
+// until they are stored or the node lets this push take over.
+func (s *partSender) uploadSingly(ctx context.Context, pending []*partUpload) error {
 	for polls := 0; ; polls++ {
-		if err := sender.uploadOrDefer(ctx, pending); err != nil {
+		if err := s.uploadOrDefer(ctx, pending); err != nil {
 			return err
 		}
 		pending = slices.DeleteFunc(pending, func(u *partUpload) bool { return !u.deferred })

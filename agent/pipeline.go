@@ -152,30 +152,40 @@ func (p *pipeline) isReachable(ctx context.Context) bool {
 }
 
 // put sends one part.
-func (p *pipeline) put(ctx context.Context, r *partRequest) (blob.Progress, error) {
-	rctx, dog := watchdog.Start(ctx, min(partTimeout, p.cfg.Timeout))
-	defer dog.Stop()
-	size := int64(len(r.body))
-	body := &progressReader{r: bytes.NewReader(r.body), moved: func(pos int64) {
-		p.servers.moves(p.server)
-		timeout := partTimeout
-		if pos == size { // any part may be the one that completes the blob
-			timeout += time.Duration(p.file.Size/settleRate) * time.Second
-		}
-		dog.Reset(min(timeout, p.cfg.Timeout))
-	}}
+func (p *pipeline) put(ctx context.Context, r *partRequest) (progress blob.Progress, err error) {
 	accepted := p.accepted.Load()
 	target := p.start
 	target.Offset = r.from
-	progress, err := p.server.SendPart(rctx, target, api.PartBody{Reader: body, Size: size, Expect: r.err != nil})
-	err = dog.Explain(err)
-	switch {
-	case errors.Is(err, watchdog.ErrStalled):
-		return progress, fmt.Errorf("%s: %w: %w", p.server.Base(), err, catalog.ErrUnavailable)
-	case err == nil && progress.Offset < accepted:
+	settle := time.Duration(p.file.Size/settleRate) * time.Second // any part may be the one that completes the blob
+	err = p.sendBody(ctx, p.server, r.body, settle, func(ctx context.Context, body api.PartBody) (err error) {
+		body.Expect = r.err != nil
+		progress, err = p.server.SendPart(ctx, target, body)
+		return err
+	})
+	if err == nil && progress.Offset < accepted {
 		return progress, p.lostError()
 	}
 	return progress, err
+}
+
+// sendBody runs a request that uploads content, and cancels it if it stalls. After the last byte, the server gets settle as extra time.
+func (p *push) sendBody(ctx context.Context, s Server, content []byte, settle time.Duration, request func(context.Context, api.PartBody) error) error {
+	ctx, dog := watchdog.Start(ctx, min(partTimeout, p.cfg.Timeout))
+	defer dog.Stop()
+	size := int64(len(content))
+	body := &progressReader{r: bytes.NewReader(content), moved: func(pos int64) {
+		p.servers.moves(s)
+		timeout := partTimeout
+		if pos == size {
+			timeout += settle
+		}
+		dog.Reset(min(timeout, p.cfg.Timeout))
+	}}
+	err := dog.Explain(request(ctx, api.PartBody{Reader: body, Size: size}))
+	if errors.Is(err, watchdog.ErrStalled) {
+		return fmt.Errorf("%s: %w: %w", s.Base(), err, catalog.ErrUnavailable)
+	}
+	return err
 }
 
 // A progressReader calls moved with its position after each read.

@@ -26,6 +26,7 @@ type Ingester interface {
 	AddFiles(ctx context.Context, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error)
 	FindParts(ctx context.Context, p blob.Part) (blob.Progress, error)
 	SendPart(ctx context.Context, p blob.Part, body api.PartBody) (blob.Progress, error)
+	SendBatch(ctx context.Context, id catalog.PackageID, e blob.Encoding, body api.PartBody) (blob.BatchResult, error)
 	RenewLease(ctx context.Context, id catalog.PackageID) error
 	Commit(ctx context.Context, id catalog.PackageID, r api.CommitRequest) (api.CommitResponse, error)
 }

@@ -13,6 +13,7 @@ import (
 var acceptsPushOnly = map[string]bool{
 	"POST /api/v1/packages":              true,
 	"POST /api/v1/packages/*/files":      true,
+	"PUT /api/v1/packages/*/blobs":       true,
 	"PUT /api/v1/packages/*/blobs/*":     true,
 	"GET /api/v1/packages/*/blobs/*":     true,
 	"PUT /api/v1/packages/*/archives/*":  true,

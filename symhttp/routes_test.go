@@ -20,6 +20,7 @@ POST /api/v1/packages/*/files             pusher    refusal
 GET  /api/v1/packages/*/files             reader    refusal
 PUT  /api/v1/packages/*/blobs/*           pusher    refusal
 GET  /api/v1/packages/*/blobs/*           pusher    refusal
+PUT  /api/v1/packages/*/blobs             pusher    refusal
 PUT  /api/v1/packages/*/archives/*        pusher    refusal
 POST /api/v1/packages/*/commit            pusher    refusal
 POST /api/v1/packages/*/lease             pusher    refusal

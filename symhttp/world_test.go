@@ -392,6 +392,10 @@ func (w *world) AddPart(_ context.Context, p upload.Part, body []byte) (upload.P
 	return upload.Progress{}, w.called("part %s %s %d+%d", p.Package, p.Digest, p.Offset, len(body))
 }
 
+func (w *world) AddBatch(_ context.Context, b upload.Batch) (upload.BatchResult, error) {
+	return upload.BatchResult{}, w.called("batch %s %d", b.Package, len(b.Body))
+}
+
 func (w *world) ArchiveState(_ context.Context, a upload.Archive) error {
 	err := w.called("archive state %s %s", a.Package, a.Name)
 	w.mu.Lock()

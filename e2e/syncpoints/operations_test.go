@@ -29,6 +29,7 @@ var operations = []operation{
 	{name: "first-start", run: firstStart, sampled: true},
 	{name: "first-start-of-three", run: firstStartOfThree, parallel: 24},
 	{name: "push", run: push, sampled: true},
+	{name: "push-batch", run: pushBatch},
 	{name: "purge", run: purge, sampled: true},
 	{name: "snapshot", run: takeSnapshot, parallel: 16},
 	{name: "snapshot-from-leader", run: receiveSnapshot, sampled: true},
@@ -73,6 +74,12 @@ func push(tr *trial) {
 	tr.startWithPackage(tr.addVictim("first"))
 	tr.injector.arm("")
 	tr.push("interrupted")
+}
+
+// pushBatch pushes so many small files that they share a request.
+func pushBatch(tr *trial) {
+	tr.modules = 16
+	push(tr)
 }
 
 // purge ends when the files have left the disk.

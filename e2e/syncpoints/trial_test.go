@@ -31,6 +31,7 @@ type trial struct {
 	t        *testing.T
 	dir      string
 	injector *injector
+	modules  int // files in each package, if more than two
 
 	nodes     []*node
 	clusterID string   // the first that any node has reported

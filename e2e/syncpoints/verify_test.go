@@ -17,12 +17,16 @@ type symbol struct {
 	content []byte
 }
 
-// writePackage writes two symbol files into a directory with the name of the version.
+// writePackage writes symbol files into a directory with the name of the version.
 func (tr *trial) writePackage(version string) (symbols []symbol) {
 	if err := os.Mkdir(filepath.Join(tr.dir, version), 0o755); err != nil {
 		tr.t.Fatal(err)
 	}
-	for _, module := range []string{"app", "lib"} {
+	modules := []string{"app", "lib"}
+	for len(modules) < tr.modules {
+		modules = append(modules, fmt.Sprint("lib", len(modules)))
+	}
+	for _, module := range modules {
 		sum := sha256.Sum256([]byte(version + module))
 		id := fmt.Sprintf("%X0", sum[:16])
 		s := symbol{

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
 )
 
 // A PartBody is the body of one part.
@@ -43,6 +44,24 @@ func (c *Client) SendPart(ctx context.Context, p upload.Part, body PartBody) (up
 		req.Header.Set("Expect", "100-continue")
 	}
 	return c.doPart(req, p)
+}
+
+// SendBatch sends several whole blobs in the format of upload.Batch, and returns when enough members have stored all of them.
+func (c *Client) SendBatch(ctx context.Context, id catalog.PackageID, e upload.Encoding, body PartBody) (out upload.BatchResult, err error) {
+	req, err := c.request(ctx, "PUT", packagePath(id, "/blobs"), body)
+	if err != nil {
+		return out, err
+	}
+	req.ContentLength = body.Size
+	req.Header.Set("Content-Type", "application/octet-stream")
+	req.Header.Set(HeaderUploadPart, string(e))
+	resp, err := c.do(req)
+	if err != nil {
+		return out, err
+	}
+	defer resp.Body.Close()
+	err = decodeAnswer(c.base, resp.Body, &out)
+	return out, err
 }
 
 // doPart sends req with the header for p's encoding, and returns the upload progress that the server reports.

@@ -30,6 +30,8 @@ type Ingester interface {
 	FindParts(ctx context.Context, p upload.Part) (upload.Progress, error)
 	// AddPart adds a part to its upload, on the node that the part names.
 	AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error)
+	// AddBatch returns when enough members have stored all blobs of a batch.
+	AddBatch(ctx context.Context, b upload.Batch) (upload.BatchResult, error)
 	// ArchiveState returns nil if AddArchive would accept the archive now. It has the same errors as UploadState.
 	ArchiveState(ctx context.Context, a upload.Archive) error
 	// AddArchive reads body, a.Size bytes, and adds all useful files in it to the package, or none. The error wraps
@@ -47,6 +49,7 @@ func Push(node Ingester) symhttp.Group {
 		symhttp.Post("/api/v1/packages/*/files", pusher, symhttp.AuditRefusal, changePackage(h.addFiles), "add files to a package, and return which blobs to upload").NonDestructive(),
 		symhttp.Put("/api/v1/packages/*/blobs/*", pusher, symhttp.AuditRefusal, put, "upload the contents of a file").NonDestructive(),
 		symhttp.Get("/api/v1/packages/*/blobs/*", pusher, state, "return the offset from which to resume an interrupted upload").NonDestructive(),
+		symhttp.Put("/api/v1/packages/*/blobs", pusher, symhttp.AuditRefusal, symhttp.Content(h.addBatch, nil, packageParam, encodingParam), "upload the contents of several small files").NonDestructive(),
 		symhttp.Put("/api/v1/packages/*/archives/*", pusher, symhttp.AuditRefusal, symhttp.Content(h.addArchive, h.earlyArchive, archiveParams...), "add the files in an archive to a package").NonDestructive(),
 		symhttp.Post("/api/v1/packages/*/commit", pusher, symhttp.AuditRefusal, changePackage(h.commitPackage), "commit a package after its files are uploaded").NonDestructive(),
 		symhttp.Post("/api/v1/packages/*/lease", pusher, symhttp.AuditRefusal, onPackage(withoutBody(node.RenewLease)), "renew the lease of an open package, so that it does not expire").NonDestructive(),

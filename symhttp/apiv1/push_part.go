@@ -16,6 +16,8 @@ import (
 var (
 	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip, if the file is sent in parts; the response then contains the node, offset and stored fields")
 	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "ID of the node that collects the parts")
+
+	encodingParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip; the body contains each file's SHA-256, the length of its encoded content as 4 big-endian bytes, and that content")
 )
 
 // orPart extends the handler for whole-file uploads, so that requests with an Upload-Part header go to handlePart instead.
@@ -48,24 +50,43 @@ func (h pushes) findParts(rq *symhttp.Request, p upload.Part) (upload.Progress, 
 	return h.node.FindParts(ctx, p)
 }
 
-// addPart reads the whole body first, so that a slow client never delays another upload of the same blob.
 func (h pushes) addPart(rq *symhttp.Request, p upload.Part) (upload.Progress, error) {
+	return receivePart(rq, "blob "+p.Digest.String(), func(body []byte) (upload.Progress, error) {
+		return h.node.AddPart(rq.Context(), p, body)
+	})
+}
+
+func (h pushes) addBatch(rq *symhttp.Request) (upload.BatchResult, error) {
+	id, err := catalog.ParsePackageID(rq.Args[0])
+	if err != nil {
+		return upload.BatchResult{}, err
+	}
+	encoding := upload.Encoding(rq.Request.Header.Peek(api.HeaderUploadPart))
+	return receivePart(rq, "package "+string(id), func(body []byte) (upload.BatchResult, error) {
+		return h.node.AddBatch(rq.Context(), upload.Batch{Package: id, Encoding: encoding, Body: body})
+	})
+}
+
+// receivePart reads the whole body before it calls use, so that a slow client never delays another upload of the same blob. what
+// names the body in errors.
+func receivePart[T any](rq *symhttp.Request, what string, use func(body []byte) (T, error)) (T, error) {
+	var none T
 	size := int64(rq.Request.Header.ContentLength())
 	if size < 1 || size > upload.MaxPartBytes {
-		return upload.Progress{}, symhttp.Refuse(http.StatusBadRequest, "blob %s: the part has a Content-Length of %d, expected 1 to %d", p.Digest, max(size, 0), upload.MaxPartBytes)
+		return none, symhttp.Refuse(http.StatusBadRequest, "%s: the part has a Content-Length of %d, expected 1 to %d", what, max(size, 0), upload.MaxPartBytes)
 	}
 	var body []byte
-	progress, err := symhttp.Receive(rq, "blob "+p.Digest.String(), size, func(r io.Reader) (upload.Progress, error) {
+	result, err := symhttp.Receive(rq, what, size, func(r io.Reader) (T, error) {
 		body = make([]byte, size)
 		if _, err := io.ReadFull(r, body); err != nil {
-			return upload.Progress{}, fmt.Errorf("blob %s: part at offset %d: %v: %w", p.Digest, p.Offset, err, catalog.ErrUnavailable)
+			return none, fmt.Errorf("%s: cannot read the part: %v: %w", what, err, catalog.ErrUnavailable)
 		}
-		return h.node.AddPart(rq.Context(), p, body)
+		return use(body)
 	})
 	if body == nil { // the node was too busy to read the body
 		symhttp.Drain(rq.RequestCtx)
 	}
-	return progress, err
+	return result, err
 }
 
 // partOf reads the path and the headers of a part.

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -23,6 +24,14 @@ const (
 	Raw   Encoding = "raw"
 	MSZIP Encoding = "mszip" // whole blocks of cab.AppendBlocks
 )
+
+// Validate returns an error that wraps catalog.ErrInvalid if the encoding is unknown.
+func (e Encoding) Validate() error {
+	if e != Raw && e != MSZIP {
+		return fmt.Errorf("unknown part encoding %.20q, expected %s or %s: %w", e, Raw, MSZIP, catalog.ErrInvalid)
+	}
+	return nil
+}
 
 // A Part is one of the requests that send a blob. Parts may arrive at any node, in any order, and more than once.
 type Part struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
@@ -139,7 +140,7 @@ func (s *Store) takeIn(d catalog.Digest) error {
 	if err := s.fs.Sync(s.Path(d)); err != nil {
 		return err
 	}
-	if err := s.syncShard(s.Path(d)); err != nil {
+	if err := s.syncShards(map[string]bool{filepath.Dir(s.Path(d)): true}); err != nil {
 		return err
 	}
 	s.log.Info("added an unindexed blob to the local index", "blob", d, "bytes", e.Packed.Size)

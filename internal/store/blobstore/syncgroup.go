@@ -2,7 +2,7 @@ package blobstore
 
 import "sync"
 
-// minGroup is the number of waiting syncs from which one sync of the file system is cheaper.
+// minGroup is the number of waiting blobs from which one sync of the file system is cheaper.
 const minGroup = 3
 
 // A syncGroup replaces the syncs of many small blobs by one sync of their file system. It adds no pause: a group consists of
@@ -17,25 +17,25 @@ type syncGroup struct {
 
 // A syncRound is one group. synced is set before done is closed.
 type syncRound struct {
-	callers int
-	synced  bool
-	done    chan struct{}
+	blobs  int
+	synced bool
+	done   chan struct{}
 }
 
-// sync makes the caller's earlier writes durable. If enough callers are waiting, they share one file system sync. Otherwise, or if
-// that fails, it calls alone to sync just the caller's files.
-func (g *syncGroup) sync(alone func() error) error {
+// sync makes the caller's earlier writes for a number of blobs durable. If enough blobs are waiting, they share one file system sync.
+// Otherwise, or if that fails, it calls alone to sync just the caller's files.
+func (g *syncGroup) sync(blobs int, alone func() error) error {
 	if g.syncAll == nil {
 		return alone()
 	}
-	r, first := g.join()
+	r, first := g.join(blobs)
 	if first {
 		g.turn <- struct{}{}
 		defer func() { <-g.turn }()
 		g.mu.Lock()
 		g.next = nil // the sync may miss the changes of later callers
 		g.mu.Unlock()
-		if r.callers >= minGroup {
+		if r.blobs >= minGroup {
 			r.synced = g.syncAll()
 		}
 		close(r.done)
@@ -48,12 +48,13 @@ func (g *syncGroup) sync(alone func() error) error {
 }
 
 // join adds the caller to the next group, and reports whether it is the first member, which performs the sync.
-func (g *syncGroup) join() (r *syncRound, first bool) {
+func (g *syncGroup) join(blobs int) (r *syncRound, first bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.next == nil {
+	first = g.next == nil
+	if first {
 		g.next = &syncRound{done: make(chan struct{})}
 	}
-	g.next.callers++
-	return g.next, g.next.callers == 1
+	g.next.blobs += blobs
+	return g.next, first
 }

@@ -32,7 +32,7 @@ func TestSyncGroup(t *testing.T) {
 				for range 30 {
 					time.Sleep(time.Duration(r.IntN(8000)) * time.Microsecond)
 					write, alone := written.Add(1), false
-					err := g.sync(func() error {
+					err := g.sync(1, func() error {
 						alone = true
 						singles.Add(1)
 						time.Sleep(5 * time.Millisecond)

@@ -32,24 +32,27 @@ type part struct {
 	body     []byte
 }
 
-// parsePart determines the range that a part covers, and checks that it lies within a file of the given size.
-func parsePart(p upload.Part, size int64, body []byte) (part, error) {
+// parsePart determines the range that a part covers, and checks that it lies within its file. The error wraps catalog.ErrInvalid.
+func parsePart(p upload.Part, f catalog.File, body []byte) (part, error) {
+	invalid := func(cause error) error {
+		return fmt.Errorf("file %q: part at offset %d: %v: %w", f.Path, p.Offset, cause, catalog.ErrInvalid)
+	}
 	length := int64(len(body))
 	if p.Encoding == upload.MSZIP {
 		length = 0
 		for rest := body; len(rest) > 0; {
 			packed, raw, err := cab.FirstBlock(rest)
 			if err != nil {
-				return part{}, err
+				return part{}, invalid(err)
 			}
 			rest = rest[packed:]
 			length += int64(raw)
 		}
 	}
 	validLength := length > 0 && length <= upload.MaxPartRaw
-	withinFile := p.Offset >= 0 && p.Offset <= size-length
+	withinFile := p.Offset >= 0 && p.Offset <= f.Size-length
 	if !validLength || !withinFile {
-		return part{}, fmt.Errorf("its uncompressed size is %d bytes, but a part must contain 1 to %d bytes and lie within the %d-byte file", length, upload.MaxPartRaw, size)
+		return part{}, invalid(fmt.Errorf("its uncompressed size is %d bytes, but a part must contain 1 to %d bytes and lie within the %d-byte file", length, upload.MaxPartRaw, f.Size))
 	}
 	return part{p.Offset, p.Offset + length, body}, nil
 }
@@ -73,9 +76,9 @@ func (p part) bodyFrom(offset int64, e upload.Encoding) ([]byte, error) {
 // collectPart adds a part to its session, and returns how many contiguous uncompressed bytes this node has received. If that is
 // the file size, the blob is stored on this node.
 func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (int64, error) {
-	next, err := parsePart(p, f.Size, body)
+	next, err := parsePart(p, f, body)
 	if err != nil {
-		return 0, fmt.Errorf("file %q: part at offset %d: %v: %w", f.Path, p.Offset, err, catalog.ErrInvalid)
+		return 0, err
 	}
 	s, err := g.lockSession(ctx, partKey(p, f))
 	if err != nil {
@@ -98,13 +101,18 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 		return s.acked(), nil
 	}
 	defer g.endSession(s)
-	switch {
-	case errors.Is(err, cab.ErrCorrupt):
-		return 0, fmt.Errorf("file %q: upload rejected: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
-	case err != nil:
-		return 0, fmt.Errorf("blob %s: %w", p.Digest, diskError(err))
+	if err != nil {
+		return 0, partError(f, err)
 	}
-	return f.Size, g.complete(ctx, s, upload.Blob{Digest: p.Digest}, f)
+	return f.Size, g.complete(ctx, s, f)
+}
+
+// partError explains an error of writePart to the client.
+func partError(f catalog.File, err error) error {
+	if errors.Is(err, cab.ErrCorrupt) {
+		return fmt.Errorf("file %q: upload rejected: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
+	}
+	return fmt.Errorf("blob %s: %w", f.SHA256, diskError(err))
 }
 
 // queueEarly buffers an early part in a locked session.

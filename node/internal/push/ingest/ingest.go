@@ -60,6 +60,7 @@ type Ingester struct {
 	packing    chan struct{}       // capacity maxPacking
 	archives   chan struct{}       // capacity maxArchives
 	earlyBytes *semaphore.Weighted // capacity maxEarlyBytes
+	batchFiles *semaphore.Weighted // capacity maxBatchFiles
 }
 
 // New returns an Ingester. Call Run.
@@ -68,6 +69,7 @@ func New(cfg Config) *Ingester {
 		fsm: cfg.Catalog, cluster: cfg.Cluster, store: cfg.Store, repl: cfg.Replicator, peers: cfg.Peers, log: cfg.Logger, refuses: cfg.Refuses,
 		self: cfg.Self, sessions: newSessionTable(), receipts: make(chan catalog.Receipt, receiptQueue),
 		packing: make(chan struct{}, maxPacking), archives: make(chan struct{}, maxArchives), earlyBytes: semaphore.NewWeighted(maxEarlyBytes),
+		batchFiles: semaphore.NewWeighted(maxBatchFiles),
 	}
 	g.parked = unfinished.New(unfinished.Config{
 		Catalog: cfg.Catalog, Disk: cfg.Store, Prefix: "parked-", MaxBytes: catalog.MaxFileBytes, Logger: cfg.Logger, RenewLease: g.RenewLease,

@@ -53,7 +53,7 @@ func (g *Ingester) storePart(ctx context.Context, p upload.Part, f catalog.File,
 	}
 	offset, err := g.collectPart(ctx, p, f, body)
 	if err != nil {
-		g.logDiskError(p.Package, p.Digest, err)
+		g.logDiskError(p.Package, err)
 		return upload.Progress{Node: g.self, Offset: offset}, err
 	}
 	g.senders.advance(key, offset)
@@ -100,8 +100,8 @@ func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.Fil
 
 // fileOfPart checks the encoding of a part, and returns the file in its package that it belongs to.
 func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {
-	if p.Encoding != upload.Raw && p.Encoding != upload.MSZIP {
-		return catalog.File{}, fmt.Errorf("blob %s: unknown part encoding %.20q, expected %s or %s: %w", p.Digest, p.Encoding, upload.Raw, upload.MSZIP, catalog.ErrInvalid)
+	if err := p.Encoding.Validate(); err != nil {
+		return catalog.File{}, fmt.Errorf("blob %s: %w", p.Digest, err)
 	}
 	return g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
 }

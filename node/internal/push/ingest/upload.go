@@ -44,6 +44,11 @@ func (g *Ingester) uploadedFile(ctx context.Context, u upload.Blob) (catalog.Fil
 	if _, err := g.openPackage(ctx, u.Package); err != nil {
 		return catalog.File{}, err
 	}
+	return g.listedFile(ctx, u)
+}
+
+// listedFile is uploadedFile for a package that is known to be open.
+func (g *Ingester) listedFile(ctx context.Context, u upload.Blob) (catalog.File, error) {
 	f, err := cluster.FindRow(ctx, g.cluster, func() (catalog.File, error) { return g.fsm.FileWith(u.Package, u.Digest) })
 	if err != nil {
 		return catalog.File{}, err
@@ -103,16 +108,16 @@ func (g *Ingester) storeBlob(ctx context.Context, u upload.Blob, f catalog.File,
 	}
 	defer s.unlock()
 	if err := g.receive(ctx, s, u, f, body); err != nil {
-		g.logDiskError(u.Package, u.Digest, err)
+		g.logDiskError(u.Package, err)
 		return catalog.Receipt{}, err
 	}
 	return g.replicateUpload(ctx, u.Digest)
 }
 
 // logDiskError logs the error of an upload if an operator has to act on it.
-func (g *Ingester) logDiskError(id catalog.PackageID, d catalog.Digest, err error) {
+func (g *Ingester) logDiskError(id catalog.PackageID, err error) {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
-		g.log.Error("cannot store upload", "package", id, "blob", d, "err", err)
+		g.log.Error("cannot store upload", "package", id, "err", err)
 	}
 }
 
@@ -192,29 +197,37 @@ func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f cat
 		return fmt.Errorf("blob %s: received only %d of %d bytes: send the rest: %w", u.Digest, got, s.length, catalog.ErrUnavailable)
 	}
 	defer g.endSession(s)
-	return g.complete(ctx, s, u, f)
+	return g.complete(ctx, s, f)
 }
 
 // complete verifies a received blob and syncs it to the disk. Syncs are not limited in number, because the disk writes its
 // journal once for all blobs that wait for it.
-func (g *Ingester) complete(ctx context.Context, s *session, u upload.Blob, f catalog.File) error {
-	var info cab.Info
-	err := g.limitPacking(ctx, func() (err error) {
+func (g *Ingester) complete(ctx context.Context, s *session, f catalog.File) error {
+	info, err := g.verify(ctx, s, f)
+	if err != nil {
+		return err
+	}
+	if _, err := s.staging.Commit(info); err != nil {
+		return diskError(err)
+	}
+	s.staging = nil
+	return nil
+}
+
+// verify finishes the staging file of a received blob, and compares its content with the digest.
+func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info cab.Info, err error) {
+	err = g.limitPacking(ctx, func() (err error) {
 		info, err = s.writer.Close()
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("blob %s: %w", u.Digest, diskError(err))
+		return info, fmt.Errorf("blob %s: %w", s.digest, diskError(err))
 	}
-	if catalog.Digest(info.RawSHA256) != u.Digest {
-		return fmt.Errorf("file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again: %w",
-			f.Path, info.RawSHA256, u.Digest, catalog.ErrInvalid)
+	if catalog.Digest(info.RawSHA256) != s.digest {
+		return info, fmt.Errorf("file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again: %w",
+			f.Path, info.RawSHA256, s.digest, catalog.ErrInvalid)
 	}
-	if _, err := s.staging.Commit(info); err != nil {
-		return fmt.Errorf("blob %s: %w", u.Digest, diskError(err))
-	}
-	s.staging = nil
-	return nil
+	return info, nil
 }
 
 // diskError wraps the catalog error for a full or failing disk, so that agents push to another node.

@@ -1,0 +1,118 @@
+package ingest
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"symkeep/internal/api/upload"
+	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+)
+
+const (
+	// maxBatchFiles limits the staging files that all batches on this node keep open.
+	maxBatchFiles = 2 * upload.MaxBatchBlobs
+	// batchCopies is how many blobs of one batch are replicated at the same time.
+	batchCopies = 16
+)
+
+// A batchFile is a blob of a batch, with its file in the package.
+type batchFile struct {
+	catalog.File
+	content part
+}
+
+// AddBatch verifies several whole blobs, syncs them to the disk together, and returns when enough other members have copied all of
+// them. If one blob is invalid, it stores none.
+func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchResult, error) {
+	blobs, err := b.Blobs()
+	if err != nil {
+		return upload.BatchResult{}, fmt.Errorf("package %s: %w", b.Package, err)
+	}
+	files, err := g.neededFiles(ctx, b, blobs)
+	if err != nil {
+		return upload.BatchResult{}, err
+	}
+	if err := g.storeBatch(ctx, b.Encoding, files); err != nil {
+		g.logDiskError(b.Package, err)
+		return upload.BatchResult{}, err
+	}
+	var copies errgroup.Group
+	copies.SetLimit(batchCopies)
+	for _, f := range files {
+		copies.Go(func() error {
+			_, err := g.replicateUpload(ctx, f.SHA256)
+			return err
+		})
+	}
+	if err := copies.Wait(); err != nil {
+		return upload.BatchResult{}, err
+	}
+	result := upload.BatchResult{Stored: len(blobs)}
+	for _, f := range files {
+		if g.isContended(f.SHA256) {
+			result.Contended = append(result.Contended, f.SHA256)
+		}
+	}
+	return result, nil
+}
+
+// neededFiles checks that the package accepts all blobs, and returns those of which the cluster has too few copies.
+func (g *Ingester) neededFiles(ctx context.Context, b upload.Batch, blobs []upload.BatchBlob) ([]batchFile, error) {
+	if _, err := g.openPackage(ctx, b.Package); err != nil {
+		return nil, err
+	}
+	var files []batchFile
+	var total int64
+	for _, blob := range blobs {
+		f, err := g.listedFile(ctx, upload.Blob{Package: b.Package, Digest: blob.Digest})
+		if err != nil {
+			return nil, err
+		}
+		content, err := parsePart(upload.Part{Encoding: b.Encoding}, f, blob.Content)
+		if err != nil {
+			return nil, err
+		}
+		if content.to != f.Size {
+			return nil, fmt.Errorf("file %q: the batch contains only %d of its %d bytes: %w", f.Path, content.to, f.Size, catalog.ErrInvalid)
+		}
+		total += f.Size
+		if total > upload.MaxPartRaw {
+			return nil, fmt.Errorf("package %s: the batch exceeds the limit of %d uncompressed bytes: %w", b.Package, upload.MaxPartRaw, catalog.ErrInvalid)
+		}
+		if _, held := g.heldReceipt(blob.Digest); !held {
+			files = append(files, batchFile{f, content})
+		}
+	}
+	return files, nil
+}
+
+// storeBatch returns when this node has stored all files. Their sessions are not in the table, because nobody can continue them. If
+// another upload stores one of the blobs meanwhile, the store keeps the first copy.
+func (g *Ingester) storeBatch(ctx context.Context, e upload.Encoding, files []batchFile) error {
+	waiting, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	if err := g.batchFiles.Acquire(waiting, int64(len(files))); err != nil {
+		return fmt.Errorf("this node is busy with other batches: try again later: %w", catalog.ErrUnavailable)
+	}
+	defer g.batchFiles.Release(int64(len(files)))
+	var staged []blobstore.Staged
+	for _, f := range files {
+		if g.store.Has(f.SHA256) {
+			continue
+		}
+		s := &session{sessionKey: sessionKey{digest: f.SHA256, length: f.Size, parts: e}}
+		defer g.endSession(s)
+		if err := g.writePart(ctx, s, f.File, f.content); err != nil {
+			return partError(f.File, err)
+		}
+		info, err := g.verify(ctx, s, f.File)
+		if err != nil {
+			return err
+		}
+		staged = append(staged, blobstore.Staged{Staging: s.staging, Info: info})
+	}
+	return diskError(g.store.CommitAll(staged))
+}

@@ -10,7 +10,7 @@ import (
 // maxLifetime is far from the end of what a time.Duration holds.
 const maxLifetime = 100 * 365 * 24 * time.Hour
 
-var errLifetime = errors.New("expected a duration such as 90d, 12w or 36h, or never")
+var errLifetime = errors.New("expected a duration such as 90d, 12w or 36h, of at most 100 years, or never")
 
 // ParseLifetime reads the lifetime of a token from a flag or a form field. It returns 0 for "never".
 func ParseLifetime(text string) (time.Duration, error) {

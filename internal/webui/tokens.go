@@ -138,7 +138,8 @@ func (r request) tokenLifetime() (int64, error) {
 	}
 	lifetime, err := api.ParseLifetime(text)
 	if err != nil {
-		return 0, badInput("%.40q is not a valid lifetime. Enter a number of days, a duration such as 12w or 36h, or never.", r.param("days"))
+		return 0, badInput("%.40q is not a valid lifetime. Enter a number of days, a duration such as 12w or 36h, or never. The limit is 100 years.",
+			r.param("days"))
 	}
 	return lifetime.Milliseconds(), nil
 }

@@ -32,7 +32,7 @@ func (f *CertificateFiles) pfxContents() (read [2][]byte, err error) {
 		return read, fmt.Errorf("tls-cert: %w", err)
 	}
 	defer file.Close()
-	read[0], err = io.ReadAll(io.LimitReader(file, maxPFX))
+	read[0], err = io.ReadAll(io.LimitReader(file, maxPFX+1))
 	if err != nil {
 		return read, fmt.Errorf("tls-cert: %w", err)
 	}
@@ -54,6 +54,9 @@ func (f *CertificateFiles) pfxContents() (read [2][]byte, err error) {
 func isPEM(data []byte) bool { return bytes.Contains(data, []byte("-----BEGIN ")) }
 
 func parsePFX(data []byte, password string) (*tls.Certificate, error) {
+	if len(data) > maxPFX {
+		return nil, fmt.Errorf("the file is too large for a PFX file: the limit is %d MiB", maxPFX>>20)
+	}
 	key, first, others, err := pkcs12.DecodeChain(data, password)
 	switch {
 	case errors.Is(err, pkcs12.ErrIncorrectPassword):

@@ -43,6 +43,7 @@ func TestPFX(t *testing.T) {
 		{"wrong password", aes, "other", "--tls-password-file"},
 		{"no password", aes, "", "--tls-password-file"},
 		{"cut", aes[:100], "pä", "expected a PFX file"},
+		{"too large", make([]byte, 1<<20+1), "", "the limit is 1 MiB"},
 		{"PEM", pem, "", "--tls-key is required"},
 	} {
 		file, password := filepath.Join(t.TempDir(), "cert"), ""

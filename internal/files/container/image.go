@@ -126,7 +126,11 @@ func (a *imageArchive) open(name string) *io.SectionReader {
 
 // readJSON decodes a member that exists.
 func readJSON[T ociManifest | []dockerImage](a *imageArchive, name string) (value T, _ error) {
-	r := io.NewSectionReader(a.open(name), 0, min(a.open(name).Size(), maxManifestSize))
+	size := a.open(name).Size()
+	if size > maxManifestSize {
+		return value, &LimitError{"bytes in an image manifest", maxManifestSize, size}
+	}
+	r := io.NewSectionReader(a.open(name), 0, size)
 	if err := json.NewDecoder(r).Decode(&value); err != nil {
 		return value, damaged("%s: %s: %v", a.name, name, err)
 	}

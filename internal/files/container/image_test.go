@@ -179,6 +179,16 @@ func TestCorruptImages(t *testing.T) {
 	}
 }
 
+func TestLargeImageManifest(t *testing.T) {
+	var l containertest.OCILayout
+	index := strings.Repeat(" ", 4<<20) + `{"manifests":[` + l.AddImage("amd64", layer{{Name: "a", Body: "1"}}) + "]}"
+	archive := containertest.Tar(append(l.Blobs, entry{Name: "oci-layout", Body: "{}"}, entry{Name: "index.json", Body: index})...)
+	_, err := walk("app.tar", []byte(archive), container.DefaultLimits())
+	if limit, ok := errors.AsType[*container.LimitError](err); !ok || limit.Max != 4<<20 {
+		t.Errorf("error = %v, want one that names the limit of 4 MiB", err)
+	}
+}
+
 func FuzzImage(f *testing.F) {
 	layers := []layer{{{Name: "a/b", Body: "1"}, {Name: "c", HardLink: "a/b"}}, {{Name: ".wh.a"}}}
 	f.Add([]byte(containertest.DockerArchive(layers...)))

@@ -58,7 +58,7 @@ func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
 
 		"symkeep_builds_need_action": "Versions that the Overview page shows in red, because a release or the main branch has a failed push or a gap.",
 
-		"symkeep_directory_backup_age_seconds": "Time since the last complete backup to a directory. Absent before the first one. A node may learn of a backup 10 minutes late.",
+		"symkeep_directory_backup_age_seconds": "Time since the last complete `symkeep backup save`. Absent before the first one. A node may learn of a backup 10 minutes late.",
 	} {
 		var labels []string
 		switch name {

@@ -22,11 +22,14 @@ const (
 	sourceTime      = 10 * time.Second
 )
 
+// noteFewerExcerpts tells the user that one of these limits was reached.
+const noteFewerExcerpts = "some frames are shown without source code, because the limit is 2,000 frames, 4 MiB or 10 seconds"
+
 // excerpts collects the places that need an excerpt, so that each source file is read once, and only one is in memory.
 type excerpts struct {
 	files  []sourceFile // in the order of their first frame
 	places map[sourceFile][]*api.Place
-	count  int
+	count  int // includes the places beyond maxExcerpts
 }
 
 type sourceFile struct {
@@ -43,7 +46,11 @@ func (e *excerpts) add(m Module, f *api.Frame) {
 }
 
 func (e *excerpts) addPlace(m Module, p *api.Place) {
-	if m == nil || p.File == "" || p.Line == 0 || e.count == maxExcerpts {
+	if m == nil || p.File == "" || p.Line == 0 {
+		return
+	}
+	e.count++
+	if e.count > maxExcerpts {
 		return
 	}
 	if e.places == nil {
@@ -54,18 +61,17 @@ func (e *excerpts) addPlace(m Module, p *api.Place) {
 		e.files = append(e.files, file)
 	}
 	e.places[file] = append(e.places[file], p)
-	e.count++
 }
 
 // fill gives each place its line with some lines before and after it. It skips files that it cannot read, because the stacks are
-// useful without them.
-func (e *excerpts) fill(ctx context.Context, around int) {
+// useful without them. It reports whether it has reached a limit after finding some source code.
+func (e *excerpts) fill(ctx context.Context, around int) (reachedLimit bool) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
 	bytesLeft := maxExcerptBytes
 	for _, file := range e.files {
 		if ctx.Err() != nil {
-			return
+			break
 		}
 		text, err := file.module.Source(ctx, file.path)
 		if err != nil {
@@ -79,11 +85,13 @@ func (e *excerpts) fill(ctx context.Context, around int) {
 				break
 			}
 			if bytesLeft -= textSize(source.Lines...); bytesLeft < 0 {
-				return
+				return true
 			}
 			p.Source = source
 		}
 	}
+	foundSource := bytesLeft < maxExcerptBytes
+	return foundSource && (e.count > maxExcerpts || ctx.Err() != nil)
 }
 
 // A lineReader reads a text whose lines end as on Unix, Windows or classic Mac OS.

@@ -160,7 +160,9 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	out.Signature = signature.Of(crash, &out)
 	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })
-	j.excerpts.fill(ctx, crash.Context)
+	if reachedLimit := j.excerpts.fill(ctx, crash.Context); reachedLimit {
+		out.Notes = append(slices.Clone(out.Notes), noteFewerExcerpts)
+	}
 	return out, nil
 }
 

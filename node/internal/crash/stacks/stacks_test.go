@@ -375,11 +375,12 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
-// TestLimitsOfExcerpts expects that later frames get no source if there are too many excerpts, or if they are too large.
+// TestLimitsOfExcerpts expects that later frames get no source if there are too many excerpts, or if they are too large, and that
+// a note says so. A module without sources causes no note.
 func TestLimitsOfExcerpts(t *testing.T) {
 	crash := crashWith("app")
 	crash.Context, crash.Threads = 10, slices.Repeat([]api.CrashThread{{Frames: slices.Repeat([]api.CrashFrame{{Offset: 1}}, 667)}}, 3)
-	for source, want := range map[string]int{"a": 2000, strings.Repeat(strings.Repeat("a", 497)+"\n", 10): 4 << 20 / 5000} {
+	for source, want := range map[string]int{"": 0, "a": 2000, strings.Repeat(strings.Repeat("a", 497)+"\n", 10): 4 << 20 / 5000} {
 		s, err := cluster{modules: map[string]*module{"app": {function: "main", source: source}}}.stacks(t, crash)
 		got := 0
 		for _, thread := range s.Threads {
@@ -387,6 +388,9 @@ func TestLimitsOfExcerpts(t *testing.T) {
 		}
 		if err != nil || got != want {
 			t.Errorf("source of %d bytes: %d excerpts, %v, want %d", len(source), got, err, want)
+		}
+		if hasNote := strings.Contains(strings.Join(s.Notes, "\n"), "2,000 frames"); hasNote != (want > 0) {
+			t.Errorf("source of %d bytes: notes = %q, want one about the limit: %v", len(source), s.Notes, want > 0)
 		}
 	}
 }

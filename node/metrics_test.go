@@ -20,11 +20,9 @@ const metricsPage = "../docs/metrics.md"
 
 const metricsHead = `# Metrics
 
-Every node exposes Prometheus metrics at ` + "`/metrics`" + `. Use them to track cluster health, disk usage, replication, backups and debugger
-traffic. See [Monitoring](monitoring.md) for a scrape configuration, a Grafana dashboard and alert rules.
+Every node exposes Prometheus metrics at ` + "`/metrics`" + `. See [Monitoring](monitoring.md) for a scrape configuration, a Grafana dashboard and alert rules.
 
 In addition to the metrics below, nodes export the standard Go runtime and process metrics (` + "`go_*` and `process_*`" + `).
-A blob is the stored content of a file, and a replica is one node's copy of a blob.
 
 | Metric | Labels | Description |
 | --- | --- | --- |

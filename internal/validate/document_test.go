@@ -30,9 +30,9 @@ other file in the package can be served either, the warning becomes an error tha
 
 ## Causes
 
-One problem often leads to several findings. For example, a truncated PDB also leaves its executable without line information. To show you what
-to fix first, build logs, web pages, notifications and CI annotations list these consequences under their root cause, and give advice only for
-the cause. If any consequence is an error, the cause is shown as an error too. JSON output and the error and warning counts always include
+One problem often leads to several findings. For example, a truncated PDB also leaves its executable without line information.
+Reports list these consequences under their root cause, which is what you need to fix.
+If any consequence is an error, the cause is shown as an error too. JSON output and the error and warning counts always include
 every finding.
 
 ## Policies

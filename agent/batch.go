@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
@@ -19,6 +19,8 @@ const (
 	maxBatchedSize = min(blob.MaxPartBytes/4, cab.GroupSize)
 	// minBatched is how many small files it takes to use batches. Fewer fit into the window as parallel requests.
 	minBatched = 16
+	// maxBatchedInFlight limits the files in all running batches. More would only wait on the node.
+	maxBatchedInFlight = 4 * blob.MaxBatchBlobs
 )
 
 // A batch is a list of small files that are sent in one request, so that the node can store them with one round of syncs.
@@ -59,33 +61,26 @@ func maxBytesInBatch(size int64) int64 {
 
 // uploadBatches tries each batch once, and returns the files that are not stored. It stops at the first error, because single uploads
 // handle every cause: they retry, fail over, adapt to a proxy's size limit, name a faulty file, and work with older nodes.
-func (s *partSender) uploadBatches(ctx context.Context, batches []batch) (left []*partUpload) {
+func (s *partSender) uploadBatches(ctx context.Context, batches []batch) []*partUpload {
 	var failed atomic.Bool
-	var mu sync.Mutex // guards left
 	var g errgroup.Group
 	g.SetLimit(s.window.maxRunning)
+	room := semaphore.NewWeighted(maxBatchedInFlight)
 	for _, b := range batches {
+		if room.Acquire(ctx, int64(len(b))) != nil {
+			break // the caller notices that ctx has ended
+		}
 		g.Go(func() error {
-			var send, single batch
-			for _, u := range b {
-				if failed.Load() || s.contention.shouldAskFirst(u.file) {
-					single = append(single, u)
-				} else {
-					send = append(send, u)
-				}
-			}
-			if len(send) > 0 && s.uploadBatch(ctx, send) != nil {
+			defer room.Release(int64(len(b)))
+			send := slices.DeleteFunc(slices.Clone(b), func(u *partUpload) bool { return s.contention.shouldAskFirst(u.file) })
+			if len(send) > 0 && !failed.Load() && s.uploadBatch(ctx, send) != nil {
 				failed.Store(true)
-				single = b
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			left = append(left, single...)
 			return nil
 		})
 	}
 	g.Wait()
-	return left
+	return slices.DeleteFunc(slices.Concat(batches...), func(u *partUpload) bool { return u.storedInBatch })
 }
 
 // uploadBatch sends a batch to the server that responded last.
@@ -116,6 +111,7 @@ func (s *partSender) uploadBatch(ctx context.Context, b batch) error {
 		if slices.Contains(result.Contended, u.file.SHA256) {
 			s.contention.observe(u.file)
 		}
+		u.storedInBatch = true
 		s.reportSent(u.file, u.file.Size)
 		s.reportStored(u.file)
 	}

@@ -119,6 +119,7 @@ type partUpload struct {
 	retrying   bool // an earlier attempt failed or was deferred
 	rejections int  // how often a node has rejected the data as corrupt
 
+	storedInBatch bool
 	deferred      bool      // the last attempt left the file to another push
 	waitingSince  time.Time // when the other push last made progress; zero unless this one is waiting
 	waitedTooLong bool      // other senders are ignored from now on

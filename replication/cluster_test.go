@@ -461,6 +461,18 @@ func (n *testNode) serve(w http.ResponseWriter, req *http.Request) {
 			return
 		}
 		json.NewEncoder(w).Encode(have)
+	case "/batch":
+		var body []byte
+		if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
+			fail(err)
+			return
+		}
+		have, err := n.r.StoreBatch(req.Context(), body)
+		if err != nil {
+			fail(err)
+			return
+		}
+		json.NewEncoder(w).Encode(have)
 	case "/fetch":
 		n.asks.Add(1)
 		var o replication.Order
@@ -555,6 +567,16 @@ func (w *wire) do(ctx context.Context, addr string, method, path string, body an
 
 func (w *wire) Have(ctx context.Context, addr string, ds []catalog.Digest) ([]*catalog.Packed, error) {
 	resp, err := w.do(ctx, addr, "POST", "/have", ds, "")
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	var out []*catalog.Packed
+	return out, json.NewDecoder(resp.Body).Decode(&out)
+}
+
+func (w *wire) StoreBatch(ctx context.Context, addr string, body []byte) ([]*catalog.Packed, error) {
+	resp, err := w.do(ctx, addr, "POST", "/batch", body, "")
 	if err != nil {
 		return nil, err
 	}

@@ -37,6 +37,10 @@ func (p *brokenPeers) Fetch(context.Context, string, catalog.Digest, peerapi.Fet
 	return catalog.ErrUnavailable
 }
 
+func (p *brokenPeers) StoreBatch(context.Context, string, []byte) ([]*catalog.Packed, error) {
+	return nil, catalog.ErrUnavailable
+}
+
 func (p *brokenPeers) take() []time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()

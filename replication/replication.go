@@ -2,8 +2,9 @@
 // belong, brings them there, proves that they are there, and takes away what the
 // cluster has retired. It knows blobs, not products.
 //
-// Pulling is the one way a blob moves. Whoever wants another node to hold a blob
-// asks it to pull, and the answer comes after that copy is verified and durable.
+// Blobs move by pulling. Whoever wants another node to hold a blob asks it to pull,
+// and the answer comes after that copy is verified and durable. Only the small blobs
+// of an uploaded batch are first sent to their owners, see ReplicateAll.
 // The committed catalog says what should be where; a durable queue in local.db,
 // fed by its changes and by full passes, makes it so on this node. A node only
 // ever changes its own copies.
@@ -79,6 +80,8 @@ type Peers interface {
 	// Fetch makes a node pull a blob, see Accept, which is the other end. The
 	// error wraps catalog.ErrConflict if the node keeps other packed bytes.
 	Fetch(ctx context.Context, addr string, d catalog.Digest, r peerapi.FetchRequest) error
+	// StoreBatch sends packed files to a node, see Replicator.StoreBatch.
+	StoreBatch(ctx context.Context, addr string, body []byte) ([]*catalog.Packed, error)
 }
 
 // An Order tells a node to pull a blob and to store it.

@@ -38,14 +38,11 @@ func patience(bytes int64) time.Duration {
 // error wraps catalog.ErrUnavailable if fewer members hold it, or if the copy is
 // gone after all; the receipt then says who does.
 func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) (catalog.Receipt, error) {
-	e, ok := r.local(d)
-	if !ok {
-		return catalog.Receipt{Digest: d}, fmt.Errorf("blob %s: replicate: this node has no intact copy: upload it again: %w", d, catalog.ErrUnavailable)
+	rc, err := r.localReceipt(d)
+	if err != nil {
+		return rc, err
 	}
-	// The form is read here: since the caller stored the blob, that of another node
-	// may have taken its place.
-	rc := catalog.Receipt{Digest: d, RawSize: e.RawSize, Packed: e.Packed, Holders: []catalog.NodeID{r.cfg.Self}}
-	rc, err := r.spread(ctx, rc, want)
+	rc, err = r.spread(ctx, rc, want)
 	if errors.Is(err, catalog.ErrConflict) {
 		confirmed, cerr := r.Confirm(ctx, []catalog.Digest{d})
 		if cerr != nil || len(confirmed) != 1 {
@@ -54,6 +51,17 @@ func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) 
 		return confirmed[0], nil
 	}
 	return rc, err
+}
+
+// localReceipt returns the receipt for this node's copy of a blob.
+func (r *Replicator) localReceipt(d catalog.Digest) (catalog.Receipt, error) {
+	e, ok := r.local(d)
+	if !ok {
+		return catalog.Receipt{Digest: d}, fmt.Errorf("blob %s: replicate: this node has no intact copy: upload it again: %w", d, catalog.ErrUnavailable)
+	}
+	// The form is read here: since the caller stored the blob, that of another node
+	// may have taken its place.
+	return catalog.Receipt{Digest: d, RawSize: e.RawSize, Packed: e.Packed, Holders: []catalog.NodeID{r.cfg.Self}}, nil
 }
 
 // spread asks members to pull until want of them hold the blob.

@@ -132,6 +132,7 @@ GET  /peer/v1/debugger-requests           member    refusal
 POST /peer/v1/have                        member    refusal
 GET  /peer/v1/blobs/*                     member    refusal
 POST /peer/v1/blobs/*/fetch               member    refusal
+POST /peer/v1/blobs                       member    refusal
 POST /peer/v1/scrub                       member    refusal
 POST /peer/v1/transfer-leader             member    refusal
 POST /peer/v1/feature                     member    refusal

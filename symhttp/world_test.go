@@ -755,6 +755,10 @@ func (w *world) FetchCopy(_ context.Context, d catalog.Digest, r peerapi.FetchRe
 	return w.called("fetch %s from %s", d, r.Source)
 }
 
+func (w *world) StoreCopies(_ context.Context, body []byte) ([]*catalog.Packed, error) {
+	return nil, w.called("store copies %d", len(body))
+}
+
 func (w *world) AdmitMember(_ context.Context, r peerapi.JoinRequest) (peerapi.JoinResponse, error) {
 	return peerapi.JoinResponse{ClusterID: clusterID, Leader: "n1"}, w.called("admit %s", r.Member.Name)
 }

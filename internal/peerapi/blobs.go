@@ -83,6 +83,16 @@ func (c *Client) Fetch(ctx context.Context, addr string, d catalog.Digest, r Fet
 	return c.at(addr).Call(ctx, "POST", "/peer/v1/blobs/"+d.String()+"/fetch", r, nil)
 }
 
+// MaxBatchBytes limits the body of StoreBatch. It leaves room for the headers of all packed files of an upload.Batch.
+const MaxBatchBytes = 4 << 20
+
+// StoreBatch sends packed files in the format of upload.ParseBatch. It returns when they are verified and synced to the disk, with
+// the result of Have for them.
+func (c *Client) StoreBatch(ctx context.Context, addr string, body []byte) ([]*catalog.Packed, error) {
+	out, err := post[HaveResponse](ctx, c.at(addr), "/peer/v1/blobs", body)
+	return out.Have, err
+}
+
 // Lookup asks the leader or a node with a lease for the files that have one of the keys. If the answer is empty, the caller
 // may send 404.
 func (c *Client) Lookup(ctx context.Context, addr string, keys []symid.IndexKey) (LookupResponse, error) {

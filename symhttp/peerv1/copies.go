@@ -20,6 +20,8 @@ type CopyStore interface {
 	HaveCopies(ctx context.Context, ds []catalog.Digest) ([]*catalog.Packed, error)
 	// FetchCopy copies a blob from a member. It returns when the copy is verified and durable.
 	FetchCopy(ctx context.Context, d catalog.Digest, r peerapi.FetchRequest) error
+	// StoreCopies stores a batch of packed files. It returns when they are verified and durable, with the result of HaveCopies.
+	StoreCopies(ctx context.Context, body []byte) ([]*catalog.Packed, error)
 }
 
 // Copies returns the routes that copy blobs between members.
@@ -29,6 +31,7 @@ func Copies(node CopyStore) symhttp.Group {
 		route("POST", "/peer/v1/have", symhttp.Change(h.have), "return which of the given blobs this node has"),
 		route("GET", "/peer/v1/blobs/*", download(digestOf, node.OpenCopy, digestParam), "download a compressed blob"),
 		route("POST", "/peer/v1/blobs/*/fetch", symhttp.Answer(h.fetch, digestParam), "fetch a blob from another member"),
+		route("POST", "/peer/v1/blobs", symhttp.Answer(h.store), "store a batch of small compressed blobs"),
 	)
 }
 
@@ -59,4 +62,15 @@ func (h copies) fetch(rq *symhttp.Request) (symhttp.Done, error) {
 	ctx, cancel := context.WithTimeout(rq.Server.Context(), symhttp.CallTimeout+rq.Server.Config().Pace().SendTime(r.Packed.Size))
 	defer cancel()
 	return symhttp.Done{}, h.node.FetchCopy(ctx, d, r)
+}
+
+func (h copies) store(rq *symhttp.Request) (peerapi.HaveResponse, error) {
+	body, err := rq.ReadBody(peerapi.MaxBatchBytes)
+	if err != nil {
+		return peerapi.HaveResponse{}, err
+	}
+	ctx, cancel := rq.Call()
+	defer cancel()
+	have, err := h.node.StoreCopies(ctx, body)
+	return peerapi.HaveResponse{Have: have}, err
 }

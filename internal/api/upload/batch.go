@@ -39,14 +39,11 @@ func (b BatchBlob) Append(body []byte) []byte {
 	return append(body, b.Content...)
 }
 
-// Blobs parses the body. The results share its memory, and have different digests. The error wraps catalog.ErrInvalid.
-func (b Batch) Blobs() ([]BatchBlob, error) {
-	if err := b.Encoding.Validate(); err != nil {
-		return nil, err
-	}
+// ParseBatch parses the body of a batch. The results share its memory, and have different digests. The error wraps catalog.ErrInvalid.
+func ParseBatch(body []byte) ([]BatchBlob, error) {
 	var blobs []BatchBlob
 	seen := map[catalog.Digest]bool{}
-	for rest := b.Body; len(rest) > 0; {
+	for rest := body; len(rest) > 0; {
 		if len(blobs) == MaxBatchBlobs {
 			return nil, fmt.Errorf("the batch exceeds the limit of %d blobs: %w", MaxBatchBlobs, catalog.ErrInvalid)
 		}

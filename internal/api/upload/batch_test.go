@@ -17,18 +17,17 @@ func batchBody(blobs int) (body []byte) {
 
 func TestInvalidBatch(t *testing.T) {
 	two := batchBody(2)
-	for name, b := range map[string]Batch{
-		"no encoding":       {Body: two},
-		"truncated header":  {Encoding: Raw, Body: two[:BatchHeaderBytes-1]},
-		"truncated content": {Encoding: Raw, Body: two[:len(two)-1]},
-		"duplicate":         {Encoding: Raw, Body: append(batchBody(1), two...)},
-		"too many":          {Encoding: Raw, Body: batchBody(MaxBatchBlobs + 1)},
+	for name, body := range map[string][]byte{
+		"truncated header":  two[:BatchHeaderBytes-1],
+		"truncated content": two[:len(two)-1],
+		"duplicate":         append(batchBody(1), two...),
+		"too many":          batchBody(MaxBatchBlobs + 1),
 	} {
-		if _, err := b.Blobs(); !errors.Is(err, catalog.ErrInvalid) {
+		if _, err := ParseBatch(body); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("%s: error %v, want ErrInvalid", name, err)
 		}
 	}
-	if blobs, err := (Batch{Encoding: Raw, Body: batchBody(MaxBatchBlobs)}).Blobs(); err != nil || len(blobs) != MaxBatchBlobs {
+	if blobs, err := ParseBatch(batchBody(MaxBatchBlobs)); err != nil || len(blobs) != MaxBatchBlobs {
 		t.Errorf("a full batch has %d blobs, %v", len(blobs), err)
 	}
 }
@@ -37,7 +36,7 @@ func FuzzBatch(f *testing.F) {
 	f.Add(batchBody(3))
 	f.Add(bytes.Repeat([]byte{0xff}, 40))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		blobs, err := Batch{Encoding: Raw, Body: body}.Blobs()
+		blobs, err := ParseBatch(body)
 		if err != nil {
 			return
 		}

@@ -44,6 +44,11 @@ func (s *Service) FetchCopy(ctx context.Context, d catalog.Digest, r peerapi.Fet
 	return err
 }
 
+// StoreCopies stores a batch of small blobs that another member has sent.
+func (s *Service) StoreCopies(ctx context.Context, body []byte) ([]*catalog.Packed, error) {
+	return s.Replicator.StoreBatch(ctx, body)
+}
+
 // Verify checks this node's replica of a blob, after another member has failed to copy it.
 func (s *Service) Verify(d catalog.Digest) {
 	s.Replicator.Suspect(d, errors.New("another member could not copy this replica"))

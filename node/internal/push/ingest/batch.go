@@ -1,10 +1,9 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-
-	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
@@ -12,10 +11,10 @@ import (
 )
 
 const (
-	// maxBatchFiles limits the staging files that all batches on this node keep open.
+	// maxBatchFiles limits the staging files that the batches of this node keep open, here and on each other member.
 	maxBatchFiles = 2 * upload.MaxBatchBlobs
-	// batchCopies is how many blobs of one batch are replicated at the same time.
-	batchCopies = 16
+	// maxBatchWait is how long a batch waits for others. It leaves time for the work before the client gives up.
+	maxBatchWait = upload.MaxQueueWait / 2
 )
 
 // A batchFile is a blob of a batch, with its file in the package.
@@ -27,27 +26,25 @@ type batchFile struct {
 // AddBatch verifies several whole blobs, syncs them to the disk together, and returns when enough other members have copied all of
 // them. If one blob is invalid, it stores none.
 func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchResult, error) {
-	blobs, err := b.Blobs()
-	if err != nil {
+	blobs, err := upload.ParseBatch(b.Body)
+	if err := cmp.Or(b.Encoding.Validate(), err); err != nil {
 		return upload.BatchResult{}, fmt.Errorf("package %s: %w", b.Package, err)
 	}
 	files, err := g.neededFiles(ctx, b, blobs)
 	if err != nil {
 		return upload.BatchResult{}, err
 	}
+	waiting, cancel := context.WithTimeout(ctx, maxBatchWait)
+	defer cancel()
+	if err := g.batchFiles.Acquire(waiting, int64(len(files))); err != nil {
+		return upload.BatchResult{}, fmt.Errorf("this node is busy with other batches: try again later: %w", catalog.ErrUnavailable)
+	}
+	defer g.batchFiles.Release(int64(len(files)))
 	if err := g.storeBatch(ctx, b.Encoding, files); err != nil {
 		g.logDiskError(b.Package, err)
 		return upload.BatchResult{}, err
 	}
-	var copies errgroup.Group
-	copies.SetLimit(batchCopies)
-	for _, f := range files {
-		copies.Go(func() error {
-			_, err := g.replicateUpload(ctx, f.SHA256)
-			return err
-		})
-	}
-	if err := copies.Wait(); err != nil {
+	if err := g.replicateBatch(ctx, files); err != nil {
 		return upload.BatchResult{}, err
 	}
 	result := upload.BatchResult{Stored: len(blobs)}
@@ -92,12 +89,6 @@ func (g *Ingester) neededFiles(ctx context.Context, b upload.Batch, blobs []uplo
 // storeBatch returns when this node has stored all files. Their sessions are not in the table, because nobody can continue them. If
 // another upload stores one of the blobs meanwhile, the store keeps the first copy.
 func (g *Ingester) storeBatch(ctx context.Context, e upload.Encoding, files []batchFile) error {
-	waiting, cancel := context.WithTimeout(ctx, lockTimeout)
-	defer cancel()
-	if err := g.batchFiles.Acquire(waiting, int64(len(files))); err != nil {
-		return fmt.Errorf("this node is busy with other batches: try again later: %w", catalog.ErrUnavailable)
-	}
-	defer g.batchFiles.Release(int64(len(files)))
 	var staged []blobstore.Staged
 	for _, f := range files {
 		if g.store.Has(f.SHA256) {
@@ -115,4 +106,17 @@ func (g *Ingester) storeBatch(ctx context.Context, e upload.Encoding, files []ba
 		staged = append(staged, blobstore.Staged{Staging: s.staging, Info: info})
 	}
 	return diskError(g.store.CommitAll(staged))
+}
+
+// replicateBatch returns when enough members have all files.
+func (g *Ingester) replicateBatch(ctx context.Context, files []batchFile) error {
+	var digests []catalog.Digest
+	for _, f := range files {
+		digests = append(digests, f.SHA256)
+	}
+	receipts, err := g.repl.ReplicateAll(ctx, digests, g.copiesNeeded())
+	for _, r := range receipts {
+		g.queueReceipt(r)
+	}
+	return err
 }

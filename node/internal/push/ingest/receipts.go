@@ -18,6 +18,9 @@ const (
 // upload the blob, and the blob is deleted if its package is never committed. If the queue is full, the receipt is dropped,
 // because a commit asks for all copies anyway.
 func (g *Ingester) queueReceipt(r catalog.Receipt) {
+	if len(r.Holders) == 0 {
+		return
+	}
 	select {
 	case g.receipts <- r:
 	default:

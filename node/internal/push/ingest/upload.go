@@ -126,9 +126,7 @@ func (g *Ingester) replicateUpload(ctx context.Context, d catalog.Digest) (catal
 	fault.Point("upload-before-replicate")
 	r, err := g.repl.Replicate(ctx, d, g.copiesNeeded())
 	if err != nil {
-		if len(r.Holders) > 0 { // record the copies although there are too few, so that they are deleted if the push is abandoned
-			g.queueReceipt(r)
-		}
+		g.queueReceipt(r) // record the copies although there are too few, so that they are deleted if the push is abandoned
 		return catalog.Receipt{}, err
 	}
 	fault.Point("upload-after-replicate")

@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/symfile/portablepdb"
 	"symkeep/internal/symfile/wasm"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/copybuf"
 )
 
 // SourceIdentity is what a source file is, whatever its content.
@@ -196,7 +197,7 @@ func IsToolchainSource(f functions.SourceFile) bool {
 func (s *subject) checkSource() error {
 	s.Identity = SourceIdentity
 	h := sha1.New()
-	if _, err := io.Copy(h, io.NewSectionReader(s.in, 0, s.size)); err != nil {
+	if _, err := copybuf.Copy(h, io.NewSectionReader(s.in, 0, s.size)); err != nil {
 		return err
 	}
 	s.addKey(symid.StoreKey(symid.BaseName(s.Source), "sha1-"+hex.EncodeToString(h.Sum(nil))), RankFull)

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/sys/copybuf"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/internal/validate"
 )
@@ -32,7 +33,7 @@ type target struct {
 // download saves a file in the output directory, resuming an earlier partial download if there is one. The error wraps
 // catalog.ErrNotFound if the server does not have the file, and is a *fatalError if it would affect all other files too.
 func (f *fetcher) download(ctx context.Context, t target) error {
-	p, err := f.folder.openPartialFile(t.at)
+	p, err := f.folder.openPart(t)
 	if err != nil {
 		return &fatalError{err}
 	}
@@ -42,7 +43,7 @@ func (f *fetcher) download(ctx context.Context, t target) error {
 	if err := f.source.ask(ctx, get); err != nil {
 		return err
 	}
-	syncErr := p.Sync()
+	syncErr := f.folder.syncer.Sync(p.File)
 	closeErr := p.Close()
 	if err := cmp.Or(syncErr, closeErr); err != nil {
 		return &fatalError{err}
@@ -50,6 +51,7 @@ func (f *fetcher) download(ctx context.Context, t target) error {
 	if err := f.folder.publish(t.at, p.Name()); err != nil {
 		return &fatalError{err}
 	}
+	p.published = true
 	f.progress.files.Add(1)
 	f.progress.stored.Add(p.size)
 	return nil
@@ -146,7 +148,7 @@ func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
 
 func digestOf(r io.Reader) (catalog.Digest, error) {
 	h := sha256.New()
-	_, err := io.Copy(h, r)
+	_, err := copybuf.Copy(h, r)
 	return catalog.Digest(h.Sum(nil)), err
 }
 
@@ -155,6 +157,18 @@ type part struct {
 	*os.File
 	size int64    // number of valid bytes
 	lock *os.File // a separate file, because Windows cannot rename an open file
+
+	published bool // it has been renamed
+}
+
+// openPart opens the partial download of a target. Source files are small and many, so they get no lock file, and a later run does
+// not resume them.
+func (f *folder) openPart(t target) (*part, error) {
+	if !t.isSource {
+		return f.openPartialFile(t.at)
+	}
+	file, err := f.createPartial()
+	return &part{File: file}, err
 }
 
 // openPartialFile locks and opens the partial download for a destination path. If another process holds the lock, it uses a new
@@ -186,7 +200,7 @@ func (p *part) fill(from int64, r io.Reader) error {
 	if err := p.Truncate(from); err != nil {
 		return err
 	}
-	n, err := io.Copy(io.NewOffsetWriter(p.File, from), r)
+	n, err := copybuf.Copy(io.NewOffsetWriter(p.File, from), r)
 	p.size = from + n
 	return err
 }
@@ -194,7 +208,8 @@ func (p *part) fill(from int64, r io.Reader) error {
 // close closes and unlocks the file, and deletes it unless a later run can resume it.
 func (p *part) close() {
 	p.Close()
-	if p.size == 0 || p.lock == nil {
+	canResume := p.size > 0 && p.lock != nil
+	if !p.published && !canResume {
 		os.Remove(p.Name())
 	}
 	p.unlock()

@@ -83,7 +83,7 @@ func (c *dsymCache) open(ctx context.Context, uuid symid.GUID) (*cacheEntry, err
 
 // tryOpen is open without waiting. The error wraps fs.ErrNotExist if another process has just deleted the entry.
 func (c *dsymCache) tryOpen(uuid symid.GUID, create int) (*cacheEntry, error) {
-	e := &cacheEntry{folder: folder{c.dir(uuid)}, uuid: uuid}
+	e := &cacheEntry{folder: folder{root: c.dir(uuid)}, uuid: uuid}
 	var err error
 	if e.lock, err = os.OpenFile(e.path(entryLockFile), os.O_RDWR|create, 0o600); err != nil {
 		return nil, err

@@ -83,7 +83,8 @@ func isFilePath(at string) bool {
 // A folder is the output of the command. Files appear whole or not at all, and several processes may write at once. Methods take
 // paths inside the folder, with slashes.
 type folder struct {
-	root string // absolute
+	root   string // absolute
+	syncer durable.Syncer
 }
 
 // abandonedAfter is the age at which a partial file belongs to a process that was killed. It is far above stallLimit.
@@ -97,7 +98,7 @@ func openFolder(dir string) (*folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &folder{root}
+	f := &folder{root: root}
 	if err := os.MkdirAll(f.path(partialDir), 0o777); err != nil {
 		return nil, fmt.Errorf("output directory: %w", err)
 	}
@@ -129,9 +130,13 @@ func (f *folder) hasKey(k symid.Key) bool {
 
 func (f *folder) partial() string { return f.path(path.Join(partialDir, rand.Text())) }
 
+func (f *folder) createPartial() (*os.File, error) {
+	return os.OpenFile(f.partial(), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+}
+
 // put stores the file that write fills.
 func (f *folder) put(at string, write func(*os.File) error) error {
-	tmp, err := os.OpenFile(f.partial(), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+	tmp, err := f.createPartial()
 	if err != nil {
 		return err
 	}
@@ -172,7 +177,10 @@ func (f *folder) copy(at, from string) error {
 // link gives a file a second path. It uses a hard link, which survives copying and needs no privilege on Windows. If the file
 // system has none, it copies the file.
 func (f *folder) link(at, from string) error {
-	old, _ := os.Stat(f.path(at))
+	if os.Link(f.path(from), f.path(at)) == nil {
+		return nil
+	}
+	old, _ := os.Stat(f.path(at)) // the path may exist, or lack its directory
 	if fi, err := os.Stat(f.path(from)); err != nil || old != nil && os.SameFile(old, fi) {
 		return err
 	}

@@ -24,6 +24,9 @@ import (
 // maxSources limits the number of source files per module. A push has the same limit.
 const maxSources = 200_000
 
+// sourceLanes is how many source files are downloaded at once. They are small, so each mostly waits for a round trip and a sync.
+const sourceLanes = 64
+
 // sourceCount compares the number of source files that a module references with the number downloaded. They usually differ, because
 // debug info also references system headers.
 type sourceCount struct {
@@ -109,7 +112,7 @@ func appendTarget(targets []target, k symid.Key, route string) []target {
 // other failure stops the remaining downloads. Fatal errors are returned, and others are recorded in the module.
 func (f *fetcher) downloadSources(ctx context.Context, m *module, targets []target) error {
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(lanes)
+	g.SetLimit(sourceLanes)
 	for _, t := range targets {
 		g.Go(func() error {
 			if f.folder.has(t.at) || gctx.Err() != nil {

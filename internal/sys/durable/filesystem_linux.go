@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncableFileSystem returns the device number of a file's file system, if SyncFileSystem works for it. It doesn't for FUSE and some
+// syncableFileSystem returns the device number of a file's file system, if syncFileSystem works for it. It doesn't for FUSE and some
 // network file systems, which don't pass the call on to their server.
-func SyncableFileSystem(f *os.File) (device uint64, ok bool) {
+func syncableFileSystem(f *os.File) (device uint64, ok bool) {
 	var fileSystem unix.Statfs_t
 	var file unix.Stat_t
 	if unix.Fstatfs(int(f.Fd()), &fileSystem) != nil || unix.Fstat(int(f.Fd()), &file) != nil {
@@ -21,17 +21,17 @@ func SyncableFileSystem(f *os.File) (device uint64, ok bool) {
 	return 0, false
 }
 
-// SyncFileSystem makes all earlier changes to the file system of f survive a crash of the machine. Call WriteError for each file too,
+// syncFileSystem makes all earlier changes to the file system of f survive a crash of the machine. Call writeError for each file too,
 // because kernels before 5.8 report no errors here.
-func SyncFileSystem(f *os.File) error {
+func syncFileSystem(f *os.File) error {
 	if err := unix.Syncfs(int(f.Fd())); err != nil {
 		return &os.PathError{Op: "syncfs", Path: f.Name(), Err: err}
 	}
 	return f.Sync() // without a journal, ext4 writes its last blocks after it has flushed the disk's cache
 }
 
-// WriteError returns the error with which the system has failed to write a file to the disk since it was opened.
-func WriteError(f *os.File) error {
+// writeError returns the error with which the system has failed to write a file to the disk since it was opened.
+func writeError(f *os.File) error {
 	if err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_AFTER); err != nil {
 		return &os.PathError{Op: "sync", Path: f.Name(), Err: err}
 	}

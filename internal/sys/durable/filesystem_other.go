@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// SyncableFileSystem returns false, because only Linux can sync one file system and wait for that.
-func SyncableFileSystem(*os.File) (device uint64, ok bool) { return 0, false }
+// syncableFileSystem returns false, because only Linux can sync one file system and wait for that.
+func syncableFileSystem(*os.File) (device uint64, ok bool) { return 0, false }
 
-// SyncFileSystem is not supported.
-func SyncFileSystem(*os.File) error { return errors.ErrUnsupported }
+// syncFileSystem is not supported.
+func syncFileSystem(*os.File) error { return errors.ErrUnsupported }
 
-// WriteError is not supported.
-func WriteError(*os.File) error { return errors.ErrUnsupported }
+// writeError is not supported.
+func writeError(*os.File) error { return errors.ErrUnsupported }

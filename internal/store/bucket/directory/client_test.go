@@ -109,7 +109,8 @@ func TestBurstOfWrites(t *testing.T) {
 	c, dir := &Client{Command: childCommand}, t.TempDir()
 	defer c.Close()
 	var writes sync.WaitGroup
-	for i := range 10 * burstSyncs {
+	const manyWrites = 160 // enough for a burst in durable.Syncer
+	for i := range manyWrites {
 		writes.Go(func() {
 			name := strconv.Itoa(i)
 			resp, err := c.Do(t.Context(), Request{Op: Write, Dir: dir, MayBeEmpty: true, Limit: time.Minute, Key: "a/b/" + name, Temp: name, Data: []byte(name)})
@@ -119,20 +120,4 @@ func TestBurstOfWrites(t *testing.T) {
 		})
 	}
 	writes.Wait()
-}
-
-// A file must not count on a sync that began before it was written.
-func TestSealedBatchIsNotJoined(t *testing.T) {
-	var s syncer
-	first, _, _ := s.join(1)
-	if same, _, isNew := s.join(1); same != first || isNew {
-		t.Error("a second file has not joined the open batch")
-	}
-	if other, _, _ := s.join(2); other == first {
-		t.Error("a file has joined the batch of another file system")
-	}
-	s.seal(first)
-	if next, previous, isNew := s.join(1); next == first || previous != first || !isNew {
-		t.Error("a file has joined a batch that has begun")
-	}
 }

@@ -35,11 +35,11 @@ type operation struct {
 	Request
 	root   *os.Root
 	began  time.Time
-	syncer *syncer
+	syncer *durable.Syncer
 }
 
 // run blocks for as long as the file system does.
-func run(r Request, s *syncer) Response {
+func run(r Request, s *durable.Syncer) Response {
 	began := time.Now()
 	root, err := os.OpenRoot(r.Dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
@@ -179,7 +179,7 @@ func (o operation) writeTemp() error {
 	if err != nil {
 		return err
 	}
-	sync := o.syncer.sync
+	sync := o.syncer.Sync
 	if len(o.Data) >= largePiece {
 		sync = (*os.File).Sync
 	}
@@ -221,7 +221,7 @@ func (o operation) publish() error {
 	if err != nil {
 		return err
 	}
-	return durable.SyncDirIn(o.root, folder, o.syncer.sync)
+	return durable.SyncDirIn(o.root, folder, o.syncer.Sync)
 }
 
 // makeFolder creates a folder and its parents, and syncs their names.
@@ -232,7 +232,7 @@ func (o operation) makeFolder(folder string) error {
 	err := o.root.MkdirAll(folder, 0o700)
 	for err == nil && folder != "." {
 		folder = path.Dir(folder)
-		err = durable.SyncDirIn(o.root, folder, o.syncer.sync)
+		err = durable.SyncDirIn(o.root, folder, o.syncer.Sync)
 	}
 	return err
 }
@@ -249,7 +249,7 @@ func (o operation) remove() error {
 		return err
 	}
 	folder := path.Dir(o.Key)
-	if err := durable.SyncDirIn(o.root, folder, o.syncer.sync); err != nil { // a purged file must not come back
+	if err := durable.SyncDirIn(o.root, folder, o.syncer.Sync); err != nil { // a purged file must not come back
 		return err
 	}
 	// A test that does not lead to a backup leaves nothing behind. Only empty folders can be removed.

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"symkeep/internal/sys/durable"
 )
 
 // exitTime is how long a client waits for its child to exit. A process with a call on a hung mount may be unable to.
@@ -61,7 +63,7 @@ func receive[T Request | Response](r io.Reader, handle func(id uint64, body T, d
 
 // Serve is the main function of the child process. It runs requests concurrently, and returns without waiting for them when in ends.
 func Serve(in io.Reader, out io.Writer) error {
-	var files syncer
+	var files durable.Syncer
 	responses := newSender[Response](out)
 	err := receive(in, func(id uint64, r Request, data []byte) {
 		r.Data = data

@@ -1,11 +1,9 @@
-package directory
+package durable
 
 import (
 	"os"
 	"sync"
 	"time"
-
-	"symkeep/internal/sys/durable"
 )
 
 const (
@@ -15,10 +13,10 @@ const (
 	gatherTime = 3 * time.Millisecond // in which more files join a batch
 )
 
-// A syncer makes small files and folders durable. During a burst, such as the first backup, it syncs their whole file system once for
+// A Syncer makes small files and folders durable. During a burst, such as the first backup, it syncs their whole file system once for
 // many of them, which is several times faster. It doesn't do so otherwise, because that also waits for the writes of other programs.
 // It is safe for concurrent use, and nil syncs each file by itself.
-type syncer struct {
+type Syncer struct {
 	mu        sync.Mutex
 	counted   int // syncs since countedAt
 	countedAt time.Time
@@ -27,16 +25,17 @@ type syncer struct {
 
 // A batch is one sync of a file system.
 type batch struct {
-	isOpen bool // guarded by syncer.mu
+	isOpen bool // guarded by Syncer.mu
 	done   chan struct{}
 	err    error
 }
 
-func (s *syncer) sync(f *os.File) error {
+// Sync is f.Sync.
+func (s *Syncer) Sync(f *os.File) error {
 	if s == nil || !s.inBurst() {
 		return f.Sync()
 	}
-	fileSystem, ok := durable.SyncableFileSystem(f)
+	fileSystem, ok := syncableFileSystem(f)
 	if !ok {
 		return f.Sync()
 	}
@@ -47,16 +46,16 @@ func (s *syncer) sync(f *os.File) error {
 			<-previous.done
 		}
 		s.seal(b)
-		b.err = durable.SyncFileSystem(f)
+		b.err = syncFileSystem(f)
 		close(b.done)
 	}
 	if <-b.done; b.err != nil {
 		return b.err
 	}
-	return durable.WriteError(f)
+	return writeError(f)
 }
 
-func (s *syncer) inBurst() bool {
+func (s *Syncer) inBurst() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.countedAt) > burstTime {
@@ -67,7 +66,7 @@ func (s *syncer) inBurst() bool {
 }
 
 // join returns a batch that has not begun yet. If it is new, the caller runs it after previous, which may be nil.
-func (s *syncer) join(fileSystem uint64) (b, previous *batch, isNew bool) {
+func (s *Syncer) join(fileSystem uint64) (b, previous *batch, isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	previous = s.batches[fileSystem]
@@ -82,7 +81,7 @@ func (s *syncer) join(fileSystem uint64) (b, previous *batch, isNew bool) {
 	return b, previous, true
 }
 
-func (s *syncer) seal(b *batch) {
+func (s *Syncer) seal(b *batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b.isOpen = false

@@ -63,18 +63,19 @@ func FromText(name string, data []byte) (s Subject, err error) {
 			}
 		}
 	}
-	previous := ""
+	previous, previousMayHaveID := "", false
 	for line := range strings.SplitSeq(paste.ExpandJSON(text), "\n") {
-		if mayHaveID(previous[max(0, len(previous)-minHex):] + line) {
+		lineMayHaveID := mayHaveID(line)
+		if lineMayHaveID || idMaySpan(previous, line) {
 			add(wrappedQueries(previous, line))
 			add(queriesOf(line))
 			if shown := paste.WithoutMarkup(line); shown != line {
 				add(queriesOf(shown))
 			}
-		} else if mayHaveID(previous) {
+		} else if previousMayHaveID {
 			add(wrappedQueries(previous, line))
 		}
-		previous = line
+		previous, previousMayHaveID = line, lineMayHaveID
 	}
 	if len(s.Queries) == 0 {
 		return s, fmt.Errorf("%s: not a symbol file, binary or crash dump, and contains no lookup paths or build IDs", name)
@@ -97,6 +98,13 @@ func mayHaveID(text string) bool {
 		}
 	}
 	return digits == minHex
+}
+
+// idMaySpan reports whether an ID may start at the end of one line and continue in the next.
+func idMaySpan(first, second string) bool {
+	end := first[max(0, len(first)-minHex):]
+	start := second[:len(second)-len(strings.TrimLeft(second, "0123456789abcdefABCDEF*`~"))]
+	return mayHaveID(end + start)
 }
 
 // wrappedQueries returns the lookup path that a terminal or a mail program has broken into two lines. A path has its name twice, so

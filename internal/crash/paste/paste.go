@@ -7,6 +7,7 @@ import (
 	"html"
 	"io"
 	"mime/quotedprintable"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -43,7 +44,7 @@ func PlainText(data []byte) string {
 			data = decoded
 		}
 	}
-	text := replace(lineEnds.Replace(string(data)), terminalCode, "")
+	text := replace(withUnixLineEnds(string(data)), terminalCode, "")
 	if entity().MatchString(text) {
 		text = entity().ReplaceAllStringFunc(text, func(e string) string {
 			return html.UnescapeString(strings.ReplaceAll(html.UnescapeString(e), "amp;", ""))
@@ -56,7 +57,28 @@ func PlainText(data []byte) string {
 	if htmlMark().MatchString(text) { // otherwise <P> or <B> is a part of a function's name
 		text = replace(replace(replace(text, blockTag, "\n"), cellTag, " "), inlineTag, "")
 	}
-	return replace("\n"+PlainCharacters(text+links.String()), quoteMarks, "\n")[1:]
+	return withoutQuoteMarks(PlainCharacters(text + links.String()))
+}
+
+// Most texts need none of these changes, so the functions first search for literal strings, which is much faster and copies nothing.
+
+func withUnixLineEnds(text string) string {
+	if !containsOneOf(text, "\r", "\xff", "\x00", "\u00c2") {
+		return text
+	}
+	return lineEnds.Replace(text)
+}
+
+func withoutQuoteMarks(text string) string {
+	startsQuoted := strings.HasPrefix(strings.TrimPrefix(text, " "), ">")
+	if !startsQuoted && !containsOneOf(text, "\n>", "\n >") {
+		return text
+	}
+	return quoteMarks().ReplaceAllString("\n"+text, "\n")[1:]
+}
+
+func containsOneOf(text string, marks ...string) bool {
+	return slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(text, mark) })
 }
 
 const maxLinks = 100_000
@@ -69,7 +91,7 @@ var (
 // isQuotedPrintable reports whether a text is a mail in this encoding, or a part of one. RFC 2045, section 6.7.
 func isQuotedPrintable(data []byte) bool {
 	return bytes.Contains(data, []byte(": quoted-printable")) || bytes.Contains(data, []byte("=C2=A0")) ||
-		mailEscape().Match(data) && !bareEquals().Match(data)
+		!bareEquals().Match(data) && mailEscape().Match(data) // the first search ends early in most texts
 }
 
 // rtfToken matches everything in RTF but plain characters. TextEdit and WordPad save texts in this format.
@@ -109,6 +131,9 @@ func replace(text string, form lazyre.Regexp, with string) string {
 // PlainCharacters replaces blanks, line ends and double quotes by those of ASCII, and removes invisible characters. It reads bytes
 // that are not UTF-8 as Windows-1252. Other characters stay, because file names may have them.
 func PlainCharacters(text string) string {
+	if len(asciiPrefix(text)) == len(text) {
+		return text
+	}
 	var b strings.Builder
 	b.Grow(len(text))
 	for last := ' '; text != ""; {

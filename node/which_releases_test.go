@@ -58,9 +58,16 @@ func TestWhichReleases(t *testing.T) {
 			n.wantListed(api.PackagesQuery{Contains: a.In.Contains, Pinned: true}, "1.10", "1.9")
 			n.wantPage("/ui/find?q="+query, "Releases with this file", "app 1.10", "app 1.9", "14 other builds", "contains=")
 		}
+		many, err := n.c.FindAll(t.Context(), slices.Repeat([]api.FindQuery{{Q: id}}, api.MaxFindQueries))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a := many[0]; len(a.In.Releases) != 2 || slices.ContainsFunc(a.Found, func(f api.FoundFile) bool { return f.Version == "1.9" }) {
+			t.Errorf("one of many answers is %+v in %+v, want the names of two releases without their files", a.Found, a.In)
+		}
 		n.wantPage("/ui/modules/lib1.so", "Breakpad symbols", "app 1.10", "app 1.9", "15 other packages")
 		n.wantPage("/ui/find?q=c0ffee03", ">Commit<", "c0ffee03")
-		_, err := n.c.Packages(t.Context(), api.PackagesQuery{Contains: "no key"})
+		_, err = n.c.Packages(t.Context(), api.PackagesQuery{Contains: "no key"})
 		wantError(t, "a filter that is no key", err, catalog.ErrInvalid)
 	})
 }

@@ -65,7 +65,7 @@ const (
 type FindResponse struct {
 	Query string      `json:"query"` // as in the request
 	Keys  []string    `json:"keys"`  // lookup paths the query can mean
-	Found []FoundFile `json:"found"` // the served file, a few others, and then those of the releases in In
+	Found []FoundFile `json:"found"` // the served file, a few others, and for requests with up to 8 keys those of the releases in In
 
 	In   *Occurrences    `json:"contained_in,omitempty"` // missing if no good package has the key
 	Code *CodeComparison `json:"code,omitempty"`         // set if the query describes a local binary

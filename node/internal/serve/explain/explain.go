@@ -35,6 +35,10 @@ const (
 	waitingLimit    = 5  // files with the same name in packages without a verdict
 )
 
+// maxDetailedQueries bounds the requests whose answers describe the file of each release. It is enough for the keys of one binary.
+// Larger requests only name the releases, because those files would be most of their work.
+const maxDetailedQueries = 8
+
 // An Explainer answers queries about keys. It is safe for concurrent use.
 type Explainer struct {
 	self      catalog.NodeID
@@ -63,6 +67,7 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 	if len(queries) > 1 {
 		f.limit = fileLimitOfMany
 	}
+	f.withReleaseFiles = len(queries) <= maxDetailedQueries
 	all := make([]*question, len(queries))
 	for i, q := range queries {
 		parsed, err := symid.ParseQuery(q.Q)
@@ -143,6 +148,8 @@ type finder struct {
 	now    time.Time
 	limit  int    // files per key
 	behind string // why the catalog may be out of date; empty if it is not
+
+	withReleaseFiles bool // see maxDetailedQueries
 
 	running func() map[catalog.NodeID]bool // other members that answer; they are asked once
 	waivers map[string]exempt.Waivers      // by product

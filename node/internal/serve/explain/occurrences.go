@@ -50,7 +50,7 @@ func countOccurrences(views view.Views, match *view.FileMatch, text string) (*ap
 	return &api.Occurrences{Releases: []api.PackageName{}, MoreReleases: true, OtherBuilds: count, Contains: text}, nil
 }
 
-// addOccurrences says which packages contain the files of an answer, and adds the files of the releases to it.
+// addOccurrences says which packages contain the files of an answer, and may add the files of the releases to it.
 func (f *finder) addOccurrences(q *question, query api.FindQuery) error {
 	hasSameCode := q.out.Code != nil && !q.out.Code.Pushed.IsZero()
 	text := q.out.Query
@@ -70,7 +70,7 @@ func (f *finder) addOccurrences(q *question, query api.FindQuery) error {
 		q.out.In, err = countOccurrences(f.fsm, match, text)
 		return err
 	}
-	if q.out.In, err = Occurrences(f.fsm, match, text); q.out.In == nil || len(q.out.Found) == 0 {
+	if q.out.In, err = Occurrences(f.fsm, match, text); q.out.In == nil || len(q.out.Found) == 0 || !f.withReleaseFiles {
 		return err
 	}
 	for _, release := range q.out.In.Releases {

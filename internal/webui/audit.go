@@ -51,7 +51,8 @@ func (u *UI) auditLog(r request) (*Page, error) {
 	t := &Table{ID: "audit", Caption: "Audit log", Untitled: true, Empty: "No matching entries.",
 		Columns: []string{"Who", "What", "Package", "Outcome", "Time", "Node"}, Minor: []string{"Node"}}
 	packageCell := u.packageCells(r)
-	fetch := func(cursor string, limit int) (p part[[]Cell], _ error) {
+	rowOf := func(e audit.Entry) []Cell { return auditRow(e, packageCell(e.Object)) } // looks up the package, so it is not for counting
+	fetch := func(cursor string, limit int) (p part[audit.Entry], _ error) {
 		before, _ := time.Parse(time.RFC3339Nano, cursor)
 		log, err := u.api.Audit(r.Context(), api.AuditQuery{Before: before, Limit: api.MaxAudit})
 		maps.Copy(v.Unasked, log.Unasked)
@@ -61,11 +62,8 @@ func (u *UI) auditLog(r request) (*Page, error) {
 				next = log.Entries[i-1].Time
 				break
 			}
-			if !v.shows(e) {
-				continue
-			}
-			if row := auditRow(e, packageCell(e.Object)); v.finds(row) {
-				p.items = append(p.items, row)
+			if v.shows(e) && (v.Text == "" || v.finds(rowOf(e))) {
+				p.items = append(p.items, e)
 			}
 		}
 		if !next.IsZero() {
@@ -73,9 +71,12 @@ func (u *UI) auditLog(r request) (*Page, error) {
 		}
 		return p, err
 	}
-	var err error
-	if t.Rows, err = (pagedList[[]Cell]{param: "before", fetch: fetch}).read(r, t); err != nil {
+	entries, err := pagedList[audit.Entry]{param: "before", fetch: fetch}.read(r, t)
+	if err != nil {
 		return nil, err
+	}
+	for _, e := range entries {
+		t.Rows = append(t.Rows, rowOf(e))
 	}
 	if t.Next != "" {
 		t.Empty = "No matching entries have been found so far."

@@ -20,6 +20,9 @@ func TestAuditPage(t *testing.T) {
 	f.answers["GET /api/v1/cluster/audit"] = page
 	cursor := "before=" + url.QueryEscape("2026-05-17T00:00:00.000000001Z")
 	wantPage(t, f.visit("GET", "/ui/audit"), 200, "entries of n3 are not listed: dead", "pushed a package", "1–50 of 51", cursor, "!deleted a package")
+	if f.wasAsked("GET /api/v1/packages/") {
+		t.Error("the first page has looked up a package of the second")
+	}
 	for _, target := range []string{"/ui/audit?" + cursor, "/ui/audit?show=changes", "/ui/audit?text=ann+APP"} {
 		wantPage(t, f.visit("GET", target), 200, "Ann", "deleted a package", pagePath+`">app`, "!pushed a package")
 	}

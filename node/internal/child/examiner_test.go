@@ -61,3 +61,24 @@ func TestExaminer(t *testing.T) {
 	}
 	searchBoth(4)
 }
+
+// TestBlocksAreNotEncoded expects that the pipe carries no more than the blocks themselves.
+func TestBlocksAreNotEncoded(t *testing.T) {
+	block := bytes.Repeat([]byte("\xff\n"), blockSize/2)
+	var pipe bytes.Buffer
+	for _, l := range []requestLine{{Block: block}, {End: true}} {
+		if err := l.write(&pipe); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if overhead := pipe.Len() - blockSize; overhead > 200 {
+		t.Errorf("a block and a line take %d bytes more than the block", overhead)
+	}
+	file := &nodeFile{size: blockSize, request: newRequest(&pipe), answer: newAnswer(io.Discard)}
+	if got, err := io.ReadAll(io.NewSectionReader(file, 0, file.size)); err != nil || !bytes.Equal(got, block) {
+		t.Errorf("the child reads %d bytes, %v, want the block", len(got), err)
+	}
+	if l, err := file.request.next(); err != nil || !l.End {
+		t.Errorf("the line after the block is %+v, %v", l, err)
+	}
+}

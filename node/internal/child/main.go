@@ -26,7 +26,7 @@ func Main(ctx context.Context, in io.Reader, out io.Writer) error {
 		return directory.Serve(in, out)
 	}
 	a := newAnswer(out)
-	last, err := runJob(ctx, request{in, json.NewDecoder(bufio.NewReader(in))}, a)
+	last, err := runJob(ctx, newRequest(in), a)
 	if err != nil {
 		last = lastAnswer{Error: err.Error()}
 	}
@@ -55,13 +55,18 @@ func runJob(ctx context.Context, r request, a *answer) (lastAnswer, error) {
 
 // A request reads the input of a child.
 type request struct {
-	pipe io.Reader
-	dec  *json.Decoder
+	pipe *bufio.Reader
 }
+
+func newRequest(in io.Reader) request { return request{bufio.NewReader(in)} }
 
 func (r request) next() (requestLine, error) {
 	var l requestLine
-	if err := r.dec.Decode(&l); err != nil {
+	line, err := r.pipe.ReadBytes('\n') // a json.Decoder would also consume the block that may follow
+	if len(line) > 0 {
+		err = json.Unmarshal(line, &l)
+	}
+	if err != nil {
 		return l, fmt.Errorf("read the list of files: %w", err)
 	}
 	return l, nil

@@ -64,11 +64,11 @@ func (f *nodeFile) block(no int64) ([]byte, error) {
 	if err := errors.Join(f.answer.write(answerLine{Block: &no}), f.answer.flush()); err != nil {
 		return nil, err
 	}
-	l, err := f.request.next()
-	if err != nil || int64(len(l.Block)) != min(blockSize, f.size-no*blockSize) {
-		return nil, fmt.Errorf("block %d: received %d bytes: %v", no, len(l.Block), err) // never io.EOF, which would mean the end of the file
+	block := make([]byte, min(blockSize, f.size-no*blockSize))
+	if n, err := io.ReadFull(f.request.pipe, block); err != nil {
+		return nil, fmt.Errorf("block %d: received %d bytes: %v", no, n, err) // never io.EOF, which would mean the end of the file
 	}
-	f.blocks.Put(no, l.Block, 1)
+	f.blocks.Put(no, block, 1)
 	f.blocks.Trim(cachedBlocks)
-	return l.Block, nil
+	return block, nil
 }

@@ -168,19 +168,18 @@ func (e signalError) Unwrap() error { return e.error }
 
 // writeRequest returns no error: if the child does not read the request, its answer or its exit status has the reason.
 func (j job) writeRequest(stdin io.Writer) {
-	enc := json.NewEncoder(stdin)
-	for i := range j.request {
-		if enc.Encode(&j.request[i]) != nil {
+	for _, l := range j.request {
+		if l.write(stdin) != nil {
 			return
 		}
 	}
 }
 
 func (j job) writeMore(ctx context.Context, stdin io.Writer) {
-	for enc := json.NewEncoder(stdin); ; {
+	for {
 		select {
 		case l := <-j.more:
-			if enc.Encode(&l) != nil {
+			if l.write(stdin) != nil {
 				return
 			}
 		case <-ctx.Done():

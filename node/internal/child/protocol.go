@@ -1,7 +1,9 @@
 package child
 
 import (
+	"encoding/json"
 	"errors"
+	"io"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
@@ -30,7 +32,18 @@ type requestLine struct {
 
 	Fingerprint *nodeFileRequest `json:"fingerprint,omitempty"` // in the first line of an Examiner's job to hash the code of a file
 	Embedded    *nodeFileRequest `json:"embedded,omitempty"`    // in the first line of its job to search a file for source code
-	Block       []byte           `json:"block,omitempty"`       // in the lines that follow these, in response to answerLine.Block
+
+	// Block is the response to answerLine.Block. It replaces the line, because decoding it from JSON would be most of the job.
+	Block []byte `json:"-"`
+}
+
+// write sends a line to a child.
+func (l requestLine) write(w io.Writer) error {
+	if l.Block != nil {
+		_, err := w.Write(l.Block)
+		return err
+	}
+	return json.NewEncoder(w).Encode(&l)
 }
 
 // An answerLine is one line that the child writes. Each line has one of the fields. A node ignores lines with unknown

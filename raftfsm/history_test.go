@@ -229,7 +229,7 @@ func describeScope(t testing.TB, f *raftfsm.FSM, scope catalog.Scope, keys []sym
 	record("BuildIDs", fmt.Sprintf("%x %t", ids, whole), err)
 	ids, err = v.WithID(symid.KindBuildID, "", 1000)
 	record("WithID", fmt.Sprintf("%x", ids), err)
-	names, err := v.NamesWith("e", 100)
+	names, _, err := v.NamesWith("e", 100)
 	record("NamesWith", fmt.Sprint(names), err)
 	for _, name := range []string{"module-0", "module-1", "module-2", "module-3", "file1.c"} {
 		carriers, err := v.Carriers(name, 5)

@@ -16,7 +16,7 @@ func TestScopeHidesNamesAndPackages(t *testing.T) {
 	}
 	for product, visible := range map[string]bool{p.Product: true, "other": false} {
 		scoped := w.fsm.Within(catalog.Scope{Products: []string{product}})
-		names, err := scoped.NamesWith("", 10)
+		names, _, err := scoped.NamesWith("", 10)
 		if err != nil || (len(names) > 0) != visible {
 			t.Errorf("file names for a reader of %s = %q, %v", product, names, err)
 		}

@@ -31,8 +31,8 @@ func TestSearchFiles(t *testing.T) {
 		t.Errorf("BuildsWithID with the limit 1 = %d builds, %v", len(builds), err)
 	}
 	for text, want := range map[string][]string{"SHOP": {"shop.pdb", "Übershop.dll"}, "üBER": {"Übershop.dll"}, "shop.pdb.debug": {"shop.pdb"}, "a\x00": nil} {
-		if got, err := w.fsm.NamesWith(text, 9); err != nil || !slices.Equal(got, want) {
-			t.Errorf("NamesWith(%q) = %q, %v, want %q", text, got, err, want)
+		if got, isPartial, err := w.fsm.NamesWith(text, 9); err != nil || isPartial || !slices.Equal(got, want) {
+			t.Errorf("NamesWith(%q) = %q, %t, %v, want %q, false", text, got, isPartial, err, want)
 		}
 	}
 }

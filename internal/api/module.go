@@ -94,6 +94,9 @@ type FileMatches struct {
 	// NextNames and NextBuilds are the offsets at which these lists continue.
 	NextNames  int `json:"next_names,omitempty"`
 	NextBuilds int `json:"next_builds,omitempty"`
+
+	// NamesArePartial is true if there are too many names to search inside all of them. No name that begins with the text is missing.
+	NamesArePartial bool `json:"names_are_partial,omitempty"`
 }
 
 // SearchFiles searches for names and ids of files. The offset and the limit apply to each of the two lists.

@@ -25,6 +25,8 @@ type searchView struct {
 	Text   string
 	Manual []manual.Result
 	More   string // address of the Packages page with the same search; empty if no package matches
+
+	NamesArePartial bool // as in api.FileMatches
 }
 
 // search handles the text in a search field. It lists the packages, names, IDs and manual sections that match.
@@ -53,6 +55,7 @@ func (u *UI) search(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
+	v.NamesArePartial = files.NamesArePartial
 	if isKey && hasID(files.Builds, key) {
 		return u.find(r)
 	}
@@ -61,11 +64,12 @@ func (u *UI) search(r request) (*Page, error) {
 		return nil, err
 	}
 	if !packages.hasItems() && len(files.Builds) == 0 {
+		nothingElseMatches := len(v.Manual) == 0 && !files.NamesArePartial
 		switch {
 		case len(files.Names) == 0 && isWord(words) && len(v.Manual) > 0: // such as "dead", which could also be an ID
 		case len(files.Names) == 0 && (isKey || mayBeLog(words)):
 			return u.findOrManual(r, v)
-		case len(files.Names) == 1 && (len(v.Manual) == 0 || isFullFileName(words, files.Names[0])):
+		case len(files.Names) == 1 && (nothingElseMatches || isFullFileName(words, files.Names[0])):
 			return u.moduleNamed(r, files.Names[0])
 		}
 	}

@@ -22,6 +22,7 @@ func TestSearch(t *testing.T) {
 		{"4f2a91c0", true, api.FileMatches{}, []string{"Search for", pagePath}}, // a commit looks like a build id
 		{"3249d99d", false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"Search for", "shop.pdb", id}},
 		{"pdb", false, api.FileMatches{Names: []string{"a.pdb", "b.pdb"}}, []string{"/ui/modules/a.pdb", "/ui/modules/b.pdb"}},
+		{"okapi", false, api.FileMatches{Names: []string{"an-okapi.pdb"}, NamesArePartial: true}, []string{"first 50,000 file names", "an-okapi.pdb"}},
 		{"A B.pdb", false, api.FileMatches{Names: []string{"a b.pdb"}}, []string{"<h1>a b.pdb", "ABC1"}},
 		{"webhooks", false, api.FileMatches{Names: []string{"webhooks.dll"}}, []string{"/ui/modules/webhooks.dll", "notifications.md", "<mark>"}},
 		{"error: GEN-HTML", false, api.FileMatches{}, []string{"Search for", "findings.md#gen-html"}},

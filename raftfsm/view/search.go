@@ -58,12 +58,12 @@ func inValue(text, word []byte) bool {
 }
 
 // NamesWith returns the folded names of files that contain a text, at most limit. Names that begin with the text come first.
-// The search for the other names reads at most 50,000 names.
-func (views Views) NamesWith(text string, limit int) ([]string, error) {
+// The search for the other names reads at most schema.MaxScan names, and isPartial reports whether it has stopped for that reason.
+func (views Views) NamesWith(text string, limit int) (names []string, isPartial bool, err error) {
 	text = schema.IndexName(text)
-	names, err := views.ModuleNames(text, limit)
+	names, err = views.ModuleNames(text, limit)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	lower := symid.Lower(text)
 	err = views.read(func(tx *bolt.Tx) error {
@@ -76,9 +76,10 @@ func (views Views) NamesWith(text string, limit int) ([]string, error) {
 			}
 			k, _ = c.Seek(append([]byte(name), 1))
 		}
+		isPartial = k != nil && len(names) < limit
 		return nil
 	})
-	return names, err
+	return names, isPartial, err
 }
 
 // minIDDigits is the shortest beginning of an id that BuildsWithID searches for.

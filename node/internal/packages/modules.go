@@ -50,7 +50,10 @@ func (s *Service) describeBuilds(ctx context.Context, builds []view.Build) ([]ap
 
 // SearchFiles returns the names of files that contain a text, and the files whose id begins with it.
 func (s *Service) SearchFiles(ctx context.Context, q api.SearchQuery) (out api.FileMatches, err error) {
-	out.Names, out.NextNames, err = searchPage(q, s.views(ctx).NamesWith)
+	out.Names, out.NextNames, err = searchPage(q, func(text string, limit int) (names []string, err error) {
+		names, out.NamesArePartial, err = s.views(ctx).NamesWith(text, limit)
+		return names, err
+	})
 	if err != nil {
 		return out, err
 	}

@@ -67,6 +67,8 @@ type fsck struct {
 	damaged map[catalog.Digest]string         // damaged files in the blobs directory, with the reason
 	index   map[catalog.Digest]catalog.Packed // files that the local index lists
 	rebuild bool                              // the index cannot be read
+
+	needsReconcile bool // the node was interrupted, and adds unlisted files to the index at its next start
 }
 
 func (c *fsck) path(parts ...string) string {
@@ -130,7 +132,8 @@ func (c *fsck) identity() error {
 // blobs reads the local index and every packed file, several files at a time.
 func (c *fsck) blobs(ctx context.Context) error {
 	c.files, c.damaged, c.index = map[catalog.Digest]catalog.Packed{}, map[catalog.Digest]string{}, map[catalog.Digest]catalog.Packed{}
-	err := blobstore.Inspect(c.cfg.DataDir, func(e blobstore.Entry) error {
+	var err error
+	c.needsReconcile, err = blobstore.Inspect(c.cfg.DataDir, func(e blobstore.Entry) error {
 		c.index[e.Digest] = e.Packed
 		return nil
 	})
@@ -187,7 +190,9 @@ func (c *fsck) compareIndex() {
 		return
 	}
 	for _, d := range sortedDigests(c.files) {
-		if c.index[d] != c.files[d] {
+		listed, isListed := c.index[d]
+		interruptedCommit := !isListed && c.needsReconcile
+		if listed != c.files[d] && !interruptedCommit {
 			c.report.Unindexed++
 			c.add(api.FsckProblem{Check: "index", Blob: d, Found: "the local index entry for this file is missing or incorrect", Do: c.doIndex})
 		}

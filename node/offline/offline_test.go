@@ -2,6 +2,7 @@ package offline_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
+	"symkeep/internal/store/cab"
 	"symkeep/node/internal/datadir"
 	"symkeep/node/offline"
 	"symkeep/raftfsm"
@@ -69,5 +72,56 @@ func TestOfflineRefuses(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(empty, "data")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("Restore of junk made the directory: %v", err)
+	}
+}
+
+// TestFsckInterruptedCommit expects that a file without an index entry is a problem only after a clean stop. A node that is killed
+// during a push leaves such files, and adopts them at its next start.
+func TestFsckInterruptedCommit(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if _, err := datadir.Open(dir); err != nil {
+		t.Fatal(err)
+	}
+	content := []byte("int x;\n")
+	path := blobstore.PathIn(filepath.Join(dir, "blobs"), sha256.Sum256(content))
+	for _, killed := range []bool{false, true} {
+		store, err := blobstore.Open(blobstore.Config{Dir: dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stop, want := store.Close, 1
+		if killed {
+			stop, want = store.DB().Close, 0
+		}
+		writeBlob(t, path, content)
+		if err := stop(); err != nil {
+			t.Fatal(err)
+		}
+		if r, err := offline.Fsck(t.Context(), offline.FsckConfig{DataDir: dir}); err != nil || r.Blobs != 1 || r.Unindexed != want {
+			t.Errorf("killed %t: Fsck = %+v, %v, want %d unindexed files", killed, r, err, want)
+		}
+	}
+}
+
+func writeBlob(t *testing.T, path string, content []byte) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	w, err := cab.NewWriter(f, cab.Options{RawSize: int64(len(content)), Name: "a.c"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.Write(content); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.Close(); err != nil {
+		t.Fatal(err)
 	}
 }

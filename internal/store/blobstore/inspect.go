@@ -21,10 +21,11 @@ import (
 
 // Inspect calls each for every entry in the index of a directory that no store has
 // open, and changes nothing. It also checks all other pages of the file. The error is fs.ErrNotExist without an index.
-func Inspect(dir string, each func(Entry) error) (err error) {
+// needsReconcile reports that the index may lack files, which the next Reconcile adopts.
+func Inspect(dir string, each func(Entry) error) (needsReconcile bool, err error) {
 	path := filepath.Join(dir, "local.db")
 	if _, err := os.Stat(path); err != nil {
-		return err
+		return false, err
 	}
 	var lock lockfile.Holder
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
@@ -36,15 +37,18 @@ func Inspect(dir string, each func(Entry) error) (err error) {
 	}()
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, PreLoadFreelist: true, Timeout: time.Second, OpenFile: lock.OpenFile})
 	if err != nil {
-		return fmt.Errorf("local index %s: %w", path, err)
+		return false, fmt.Errorf("local index %s: %w", path, err)
 	}
 	defer func() {
 		lock.Release()
 		err = errors.Join(err, db.Close())
 	}()
-	return db.View(func(tx *bolt.Tx) error {
+	err = db.View(func(tx *bolt.Tx) error {
 		if err := checkPages(tx); err != nil {
 			return fmt.Errorf("local index %s: %w", path, err)
+		}
+		if state := tx.Bucket(storeBucket); state != nil {
+			needsReconcile = string(state.Get(cleanKey)) != "1"
 		}
 		blobs := tx.Bucket(blobsBucket)
 		if blobs == nil {
@@ -61,6 +65,7 @@ func Inspect(dir string, each func(Entry) error) (err error) {
 			return each(e)
 		})
 	})
+	return needsReconcile, err
 }
 
 // checkPages returns the first fault in the structure of the file. It reads all rows first, because bbolt's own check runs in another

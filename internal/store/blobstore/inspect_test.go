@@ -17,19 +17,19 @@ import (
 // Open read the files anew.
 func TestInspect(t *testing.T) {
 	dir := t.TempDir()
-	if err := blobstore.Inspect(dir, nil); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := blobstore.Inspect(dir, nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Inspect of nothing = %v, want ErrNotExist", err)
 	}
 	s := open(t, blobstore.Config{Dir: dir})
 	one, two := mustPut(t, s, "one", raw(1, 1000)), mustPut(t, s, "two", raw(2, 1000))
-	if err := blobstore.Inspect(dir, nil); err == nil {
+	if _, err := blobstore.Inspect(dir, nil); err == nil {
 		t.Error("Inspect of an open directory succeeded")
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	indexed := map[catalog.Digest]catalog.Packed{}
-	err := blobstore.Inspect(dir, func(e blobstore.Entry) error {
+	_, err := blobstore.Inspect(dir, func(e blobstore.Entry) error {
 		indexed[e.Digest] = e.Packed
 		return nil
 	})
@@ -76,5 +76,8 @@ func TestInspectLeavesNoLock(t *testing.T) {
 	if err := open(t, blobstore.Config{Dir: dir}).Close(); err != nil {
 		t.Fatal(err)
 	}
-	locktest.LeavesNone(t, filepath.Join(dir, "local.db"), func() error { return blobstore.Inspect(dir, nil) })
+	locktest.LeavesNone(t, filepath.Join(dir, "local.db"), func() error {
+		_, err := blobstore.Inspect(dir, nil)
+		return err
+	})
 }

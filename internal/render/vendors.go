@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/upstream"
 )
 
@@ -16,17 +17,23 @@ type vendor struct {
 	upstream []string // names of presets
 	add      Advice
 	other    string // follows the advice
-	has      func(name, key string) bool
+	has      func(name string, a *api.FindResponse) bool
 }
 
 var vendors = []vendor{
-	{"Windows", []string{"microsoft"}, AdviceAddMicrosoft, "", func(name, _ string) bool {
+	{"Windows", []string{"microsoft"}, AdviceAddMicrosoft, "", func(name string, _ *api.FindResponse) bool {
 		return slices.Contains([]string{".dll", ".exe", ".drv", ".sys"}, path.Ext(name))
 	}},
 	// The libraries of Android have no public server, and no version in their names.
-	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, adviceAddDebian, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name, key string) bool {
-		return strings.Contains(key, "buildid") && (strings.Contains(name, ".so.") || strings.Contains(name, "-2."))
+	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, adviceAddDebian, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name string, a *api.FindResponse) bool {
+		hasVersion := strings.Contains(name, ".so.") || strings.Contains(name, "-2.")
+		return strings.Contains(a.Query, "buildid") && (hasVersion || isSystemFileOfImage(a))
 	}},
+}
+
+// isSystemFileOfImage reports whether the binary for a missing debug file was pushed as a system file of a container image.
+func isSystemFileOfImage(a *api.FindResponse) bool {
+	return a.Exempt == catalog.ExemptSystem && len(a.Near) > 0 && a.Near[0].Product != catalog.SystemProduct
 }
 
 // UpstreamsToAdd names the upstreams that have the symbols of modules of the system, and that the cluster does not ask yet.
@@ -40,7 +47,7 @@ func UpstreamsToAdd(modules []Lookup) (advice []string) {
 		names := map[string]bool{}
 		for _, l := range modules {
 			name := strings.ToLower(l.Name)
-			if a := l.Key; a != nil && a.Answer == api.AnswerNeverSeen && !l.IsWaived() && v.has(name, a.Query) && !slices.ContainsFunc(a.Upstreams, v.isAsked) {
+			if a := l.Key; a != nil && a.Answer == api.AnswerNeverSeen && !l.IsWaived() && v.has(name, a) && !slices.ContainsFunc(a.Upstreams, v.isAsked) {
 				names[name] = true
 			}
 		}

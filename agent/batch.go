@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -62,24 +61,23 @@ func maxBytesInBatch(size int64) int64 {
 // uploadBatches tries each batch once, and returns the files that are not stored. It stops at the first error, because single uploads
 // handle every cause: they retry, fail over, adapt to a proxy's size limit, name a faulty file, and work with older nodes.
 func (s *partSender) uploadBatches(ctx context.Context, batches []batch) []*partUpload {
-	var failed atomic.Bool
-	var g errgroup.Group
+	g, untilError := errgroup.WithContext(ctx)
 	g.SetLimit(s.window.maxRunning)
 	room := semaphore.NewWeighted(maxBatchedInFlight)
 	for _, b := range batches {
-		if room.Acquire(ctx, int64(len(b))) != nil {
-			break // the caller notices that ctx has ended
+		if room.Acquire(untilError, int64(len(b))) != nil {
+			break
 		}
 		g.Go(func() error {
 			defer room.Release(int64(len(b)))
 			send := slices.DeleteFunc(slices.Clone(b), func(u *partUpload) bool { return s.contention.shouldAskFirst(u.file) })
-			if len(send) > 0 && !failed.Load() && s.uploadBatch(ctx, send) != nil {
-				failed.Store(true)
+			if len(send) == 0 || untilError.Err() != nil {
+				return nil
 			}
-			return nil
+			return s.uploadBatch(ctx, send)
 		})
 	}
-	g.Wait()
+	_ = g.Wait() // the single uploads meet the error again, and handle it
 	return slices.DeleteFunc(slices.Concat(batches...), func(u *partUpload) bool { return u.storedInBatch })
 }
 

@@ -100,6 +100,9 @@ func (o admin) keepCrashMessage() {
 	if !evaluate[bool](o.tab, "window.notReloaded === true") {
 		o.Error("the page was reloaded, which loses the message")
 	}
+	o.do("leave the page", chromedp.Click(`//nav/a[.="Missing"]`), shows("h1", "Missing symbols"))
+	o.do("come back", back, shows("main", first), script("history.forward()"), shows("h1", "Missing symbols"), back, shows("main", first))
+	o.do("a reload asks the server again", chromedp.Reload(), shows("main", "left out of this link"))
 }
 
 func (o admin) interruptUpload() {

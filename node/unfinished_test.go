@@ -58,6 +58,24 @@ func TestUploadWithoutBinariesLeavesNoGap(t *testing.T) {
 	})
 }
 
+func TestRefusedUploadIsNotListed(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startCluster(t, 1)[0]
+		n.push("good", breakpad(1, 100))
+		for _, id := range []catalog.PackageID{n.open("interrupted", breakpad(2, 100)), n.open("refused")} {
+			if err := n.c.Discard(t.Context(), id, api.DeleteRequest{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, q := range []api.PackagesQuery{{}, {Limit: 1}, {Search: "app"}, {State: catalog.StateExpired}} {
+			page, err := n.c.Packages(t.Context(), q)
+			if err != nil || page.Total == nil || *page.Total != 2 {
+				t.Errorf("Packages(%+v) = %+v, %v, want a total of 2", q, page, err)
+			}
+		}
+	})
+}
+
 func TestInterruptedPushIsGapUntilDiscarded(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		n := startCluster(t, 1)[0]

@@ -115,6 +115,7 @@ const HeaderScript = "X-Symkeep-Script"
 type DebuggerRequests struct {
 	From     string            `json:"from"` // the address
 	Requests []DebuggerRequest `json:"requests"`
+	Silent   []string          `json:"silent,omitempty"` // names of the nodes that did not respond
 }
 
 // A DebuggerRequest is one request of a debugger.
@@ -125,6 +126,9 @@ type DebuggerRequest struct {
 	Method string    `json:"method"`           // the HTTP method
 	Path   string    `json:"path"`             // without a token
 	Status int       `json:"status,omitempty"` // HTTP status; 0 if the connection was reset
+
+	// AgeMillis is how long before the response it arrived. Unlike Time, this is right even if the clocks of the nodes differ.
+	AgeMillis int64 `json:"age_ms"`
 
 	// Withheld says which part of the files was closed to the request, if that is why it got nothing. One of the Withheld constants.
 	Withheld string `json:"withheld,omitempty"`
@@ -146,9 +150,10 @@ const HeaderWithheld = upstream.HeaderWithheld
 // MaxDebuggerRequests is how many requests from one address a node keeps for DebuggerRequests.
 const MaxDebuggerRequests = 50
 
-// DebuggerRequests returns the latest requests of debuggers on this machine, latest first.
-func (c *Client) DebuggerRequests(ctx context.Context) (DebuggerRequests, error) {
-	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests")
+// DebuggerRequests returns the latest requests of debuggers on this machine, latest first. Unless test is empty, it omits
+// those from before the first call with this ID.
+func (c *Client) DebuggerRequests(ctx context.Context, test string) (DebuggerRequests, error) {
+	return get[DebuggerRequests](ctx, c, "/api/v1/debugger-requests?test="+url.QueryEscape(test))
 }
 
 // ClosesSources reports whether debuggers need a token, at least for source files.

@@ -73,7 +73,7 @@ type FindResponse struct {
 	Answer  Answer        `json:"answer,omitempty"`
 	Text    string        `json:"text,omitempty"` // the answer as a sentence
 	Next    string        `json:"next,omitempty"` // what to do about it; empty when a package serves it
-	Note    string        `json:"note,omitempty"` // names a program that was pushed without its PDB, if the query means either file
+	Note    string        `json:"note,omitempty"` // names a program that was pushed without its PDB, if the query means either file, or a queried local binary without debug info
 	Near    []NearMiss    `json:"near,omitempty"` // nearest first
 	Waiting []WaitingFile `json:"waiting,omitempty"`
 
@@ -127,6 +127,11 @@ type FoundFile struct {
 	// record; both by cluster time, which stands still while there is no leader.
 	DeletedAt  time.Time `json:"deleted_at,omitzero"`
 	KnownUntil time.Time `json:"known_until,omitzero"`
+}
+
+// IsFailedBuild reports whether the similar file is from the requested build, whose package has failed.
+func (m NearMiss) IsFailedBuild() bool {
+	return m.Relation == OtherArtifact && m.State == catalog.StateFailed
 }
 
 // A Relation says in what a near miss differs from the key asked for.

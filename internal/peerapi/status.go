@@ -130,8 +130,9 @@ func (c *Client) Audit(ctx context.Context, addr string, q api.AuditQuery) ([]au
 }
 
 // DebuggerRequests returns the latest requests that debuggers sent from an address to one member.
-func (c *Client) DebuggerRequests(ctx context.Context, addr string, from netip.Addr) ([]api.DebuggerRequest, error) {
-	return get[[]api.DebuggerRequest](ctx, c.at(addr), "/peer/v1/debugger-requests?from="+url.QueryEscape(from.String()))
+func (c *Client) DebuggerRequests(ctx context.Context, addr string, from netip.Addr, test string) ([]api.DebuggerRequest, error) {
+	query := url.Values{"from": {from.String()}, "test": {test}}
+	return get[[]api.DebuggerRequest](ctx, c.at(addr), "/peer/v1/debugger-requests?"+query.Encode())
 }
 
 // Misses returns how often debuggers asked one node for symbols that the cluster does not have.

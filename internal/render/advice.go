@@ -37,8 +37,8 @@ var (
 	AdviceAwaitVerdict = newAdvice("wait for the verdict: symkeep package show %s", "wait for the verdict on the package's page")
 	AdviceFindCause    = newAdvice("find the cause with symkeep package show %s, then run symkeep package retry %s",
 		"find the cause on the package's page, then click Retry validation there")
-	AdviceUndelete     = newAdvice("run symkeep package undelete %s to restore it", "click Undelete on the package's page to restore it")
-	AdviceRestore      = newAdvice("Run `symkeep package undelete %s`", "Click Undelete on the package's page")
+	AdviceUndelete     = newAdvice("run symkeep package undelete %s to restore it", "click Restore on the package's page to restore it")
+	AdviceRestore      = newAdvice("Run `symkeep package undelete %s`", "Click Restore on the package's page")
 	AdviceSeeFindings  = newAdvice("to see all findings, run symkeep package show %s", "the package's page lists all findings")
 	AdviceCheckSimilar = newAdvice("the similar file: symkeep package show %s", "the similar file")
 	AdviceSeeErrors    = newAdvice("Run `symkeep package show %s` to see the errors", "Open the package to see the errors")
@@ -50,6 +50,8 @@ var (
 	AdviceUnpinRelease = newAdvice("the whole version, run `symkeep package unpin %s`", "the whole version, click Unpin at the top of this page")
 	AdviceDiscard      = newAdvice("run `symkeep package discard %s`", "click Discard on the package's page")
 	AdviceIgnore       = newAdvice("use `--ignore %s`", "enter `${1}` in the Ignore field below")
+	AdviceListProducts = newAdvice("run `symkeep package list` to see the products", "the Releases tab lists the products")
+	AdviceAcceptBinary = newAdvice("for a third-party binary, run `symkeep release accept %s`", "for a third-party binary, accept the gap on the page of its version")
 )
 
 // Advice about crashes.
@@ -61,6 +63,10 @@ var (
 
 // Advice about settings.
 var (
+	AdviceRevoke        = newAdvice("run `symkeep token revoke %s`", "click Revoke next to the old one")
+	AdviceFindDown      = newAdvice("`symkeep cluster check` shows which are down", "the Cluster page shows which are down")
+	AdviceUnscopedToken = newAdvice("a token created without --product or --no-sources", "a token that can read all products and their source files")
+
 	AdviceAddSystem  = newAdvice("add `--product system`", "add `system` to the token's products")
 	AdviceBlockNames = newAdvice("block your company's names with a pattern such as --never 'acme*', or list the vendor's names with --only",
 		"enter your company's names under “Names to block”, with a pattern such as `acme*`")

@@ -13,6 +13,8 @@ func TestForPage(t *testing.T) {
 		"Rerun the job, or " + render.AdviceIgnore.Text("01JD3Z") + ".": "Rerun the job, or enter `01JD3Z` in the Ignore field below.",
 		render.AdviceUnpinDelete.Text("01JD3Z", "01JD3Z"):               "click Unpin and then Delete on the package's page, which needs the pusher role",
 		"Wait for the verdict: symkeep package show 01JD3Z.":            "Wait for the verdict on the package's page.",
+		render.AdviceRevoke.Text("ab12 cd34"):                           "click Revoke next to the old one",
+		render.AdviceAcceptBinary.Text("'my app' z.dll"):                "for a third-party binary, accept the gap on the page of its version",
 		"no such name: invalid":                                         "no such name",
 		"run `symkeep cluster check`":                                   "run `symkeep cluster check`",
 	} {

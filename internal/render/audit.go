@@ -126,7 +126,8 @@ func AuditEntry(e audit.Entry) (what, details string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		inRow := name == p.field || e.Object != "" && (name == "product" || name == "version")
-		if value := plainValue(fields[name]); value != "" && !inRow && name != "labels" {
+		isDetail := name != "labels" && name != "unless_protected"
+		if value := plainValue(fields[name]); value != "" && !inRow && isDetail {
 			rest = append(rest, describeField(name, value))
 		}
 	}

@@ -117,7 +117,11 @@ func (l Lookup) notPushed() string {
 	if len(l.Key.Near) == 0 {
 		return "no symbols uploaded"
 	}
-	switch near := l.Key.Near[0]; near.Relation {
+	near := l.Key.Near[0]
+	if near.IsFailedBuild() {
+		return "the push of this build failed"
+	}
+	switch near.Relation {
 	case api.OtherID:
 		return "another build was pushed, but not this one"
 	case api.OtherArtifact:

@@ -81,6 +81,19 @@ func (u *UI) action(f actionFunc) http.HandlerFunc {
 
 type noticeKey struct{}
 
+// withPageError returns the notice for a page that has an error. If the page answers an action, it keeps the result and the input of that.
+func withPageError(r *http.Request, err error) *notice {
+	failure := errorNotice(err)
+	n, ok := r.Context().Value(noticeKey{}).(*notice)
+	if !ok {
+		return failure
+	}
+	if n.Text != failure.Text {
+		n.Errors = append(n.Errors, failure.Text)
+	}
+	return n
+}
+
 // showInPlace answers an action with the page at an address, without a redirect.
 func (u *UI) showInPlace(w http.ResponseWriter, r *http.Request, address string, n *notice) {
 	get := r.Clone(context.WithValue(r.Context(), noticeKey{}, n))

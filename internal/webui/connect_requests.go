@@ -18,9 +18,11 @@ type connectTest struct {
 	Arrived int    // number of requests
 	Refused bool   // the debugger does not accept the certificate
 	Problem string // why one of the latest requests failed; empty if none did
+
+	Silent []string // nodes that did not respond
 }
 
-// startTest redirects to a page whose address contains the start time of the test.
+// startTest redirects to a page whose address contains the start time of the test, which is also its ID.
 func startTest(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/ui/connect?test="+strconv.FormatInt(time.Now().UnixMilli(), 10)+"#test", http.StatusSeeOther)
 }
@@ -30,15 +32,13 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 	t := &Table{ID: "requests", Caption: "Requests from your debugger", Columns: []string{"Time", "Answer", "Request", "Program", "Node"},
 		Empty: "No requests have arrived yet."}
 	milliseconds, err := strconv.ParseInt(started, 10, 64)
-	begin := time.UnixMilli(milliseconds)
-	if err != nil || time.Since(begin) > api.DebuggerTestTime {
+	if err != nil || time.Since(time.UnixMilli(milliseconds)) > api.DebuggerTestTime {
 		return &connectTest{}, t, nil
 	}
-	got, err := u.api.DebuggerRequests(ctx)
+	got, err := u.api.DebuggerRequests(ctx, started)
 	if err != nil {
 		return nil, nil, err
 	}
-	got.Requests = slices.DeleteFunc(got.Requests, func(q api.DebuggerRequest) bool { return q.Time.Before(begin) }) // from an earlier test
 	for _, q := range got.Requests {
 		if q.RefusedCertificate {
 			continue
@@ -53,7 +53,7 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 	if len(t.Rows) >= api.MaxDebuggerRequests {
 		t.Caption += ": only the latest " + render.Number(api.MaxDebuggerRequests) + " of each node"
 	}
-	test := &connectTest{Running: true, From: got.From, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests), Problem: latestProblem(got.Requests)}
+	test := &connectTest{Running: true, From: got.From, Silent: got.Silent, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests), Problem: latestProblem(got.Requests)}
 	return test, t, nil
 }
 
@@ -63,7 +63,7 @@ func latestProblem(list []api.DebuggerRequest) string {
 	const attemptTime = 2 * time.Second
 	repeated := map[string]bool{}
 	for _, q := range list {
-		if list[0].Time.Sub(q.Time) > attemptTime {
+		if timeBetween(q, list[0]) > attemptTime {
 			break
 		}
 		if answer := answerOf(q); answer.Mark == "bad" && !q.RefusedCertificate && !repeated[q.Path] {
@@ -78,8 +78,12 @@ func latestProblem(list []api.DebuggerRequest) string {
 // all its servers at once, and closes the other connections when one server answers.
 func refusesCertificate(list []api.DebuggerRequest) bool {
 	return len(list) > 0 && !slices.ContainsFunc(list, func(q api.DebuggerRequest) bool {
-		return !q.RefusedCertificate && list[0].Time.Sub(q.Time) < time.Second
+		return !q.RefusedCertificate && timeBetween(q, list[0]) < time.Second
 	})
+}
+
+func timeBetween(earlier, later api.DebuggerRequest) time.Duration {
+	return time.Duration(earlier.AgeMillis-later.AgeMillis) * time.Millisecond
 }
 
 var withheldReasons = map[string]string{

@@ -13,7 +13,8 @@ func TestConnectTestResult(t *testing.T) {
 	const waiting, good, bad = "Waiting for a request", "can reach this server", "did not get its file"
 	start := time.Now().Add(-time.Minute)
 	at := func(second int, path string, status int) api.DebuggerRequest {
-		return api.DebuggerRequest{Time: start.Add(time.Duration(second) * time.Second), Path: path, Status: status}
+		clock := start.Add(-time.Duration(status) * time.Minute) // every node has another time
+		return api.DebuggerRequest{Time: clock, AgeMillis: int64(60-second) * 1000, Path: path, Status: status}
 	}
 	withheld := at(5, "source", 404)
 	withheld.Withheld = api.WithheldSource
@@ -22,7 +23,7 @@ func TestConnectTestResult(t *testing.T) {
 		latestFirst []api.DebuggerRequest
 		want        string
 	}{
-		{"an earlier test", []api.DebuggerRequest{at(-5, "a", 200)}, waiting},
+		{"no request", nil, waiting},
 		{"a wrong token", []api.DebuggerRequest{at(5, "a", 406)}, bad},
 		{"a probe after the refusal", []api.DebuggerRequest{at(6, "probe", 404), at(5, "a", 401)}, bad},
 		{"a reset", []api.DebuggerRequest{at(5, "a", 0)}, bad},
@@ -32,8 +33,12 @@ func TestConnectTestResult(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
-			f.answers["GET /api/v1/debugger-requests"] = api.DebuggerRequests{Requests: tt.latestFirst}
-			wantPage(t, f.visit("GET", fmt.Sprint(connectPath, "?test=", start.UnixMilli())), 200, tt.want)
+			f.answers["GET /api/v1/debugger-requests"] = api.DebuggerRequests{Requests: tt.latestFirst, Silent: []string{"n2"}}
+			test := fmt.Sprint("?test=", start.UnixMilli())
+			wantPage(t, f.visit("GET", connectPath+test), 200, tt.want, "n2 is not responding")
+			if !f.wasAsked("GET /api/v1/debugger-requests" + test) {
+				t.Errorf("the page asks %q, want only the requests of its test", f.asked)
+			}
 		})
 	}
 }

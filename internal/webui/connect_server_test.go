@@ -56,10 +56,9 @@ func TestSettingsForClosedSources(t *testing.T) {
 }
 
 func TestRefusesCertificate(t *testing.T) {
-	now := time.Now()
-	refusal := api.DebuggerRequest{Time: now, RefusedCertificate: true}
+	refusal := api.DebuggerRequest{RefusedCertificate: true}
 	for age, want := range map[time.Duration]bool{time.Millisecond: false, time.Minute: true} {
-		if got := refusesCertificate([]api.DebuggerRequest{refusal, {Time: now.Add(-age)}}); got != want {
+		if got := refusesCertificate([]api.DebuggerRequest{refusal, {AgeMillis: age.Milliseconds()}}); got != want {
 			t.Errorf("refusesCertificate = %v for a refusal %v after a request", got, age)
 		}
 	}

@@ -60,6 +60,8 @@ type findResult struct {
 	Upstreams []string // what each upstream does for the modules of a dump
 	key       string   // one of the keys
 
+	Unlisted *unlistedPackages // if the table of files lacks packages that are not good
+
 	In   *occurrencesView    // if the result is about one file
 	Code *api.CodeComparison // if that is a binary that the visitor has uploaded
 }
@@ -179,6 +181,7 @@ func (u *UI) findText(r request, v *findView, p *Page) error {
 			return err
 		}
 		v.Result, p.Tables = keyResult(a)
+		v.Result.Unlisted = u.findUnlisted(r, a)
 		return nil
 	}
 	found, err := u.readFile(r.Context(), "", strings.NewReader(v.Query))

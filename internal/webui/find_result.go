@@ -171,10 +171,10 @@ func isListed(found []api.FoundFile, f api.FoundFile) bool {
 	})
 }
 
-// note replaces the result for a served program if it was pushed without a PDB that it needs.
+// note replaces the result for a served program if it was pushed without the debug symbols that it needs.
 func (r *findResult) note(a *api.FindResponse) {
 	if a.Note != "" && a.Exempt == catalog.NotExempt {
-		r.Mark, r.What, r.Next = "warn", sentence(a.Note), "Push the PDB from that build."
+		r.Mark, r.What, r.Next = "warn", sentence(a.Note), "Push the debug symbols from that build."
 	}
 }
 

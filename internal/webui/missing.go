@@ -37,6 +37,9 @@ func (u *UI) missing(r request) (*Page, error) {
 			}
 		}
 	}
+	if err := checkPeriod(r.param("since"), r.param("until")); err != nil {
+		return form, err
+	}
 	m, err := u.api.Missing(r.Context(), q)
 	if err != nil {
 		return form, err

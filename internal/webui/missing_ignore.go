@@ -37,17 +37,24 @@ func (u *UI) ignoreModules(r request) (outcome, error) {
 		_, err := u.api.IgnoreModules(r.Context(), api.IgnoreRequest{Remove: []string{pattern}})
 		return o, err
 	}
-	pattern := r.param("add")
-	hidden, err := u.countIgnored(r, pattern)
-	if err != nil {
-		return o, err
+	patterns := r.list("add")
+	if r.param("row") != "" || len(patterns) == 0 { // the name in a row may contain commas
+		patterns = []string{r.param("add")}
 	}
-	if hidden > 0 {
-		o.Text = "The list now ignores " + pattern + ", which matches " + render.Count(hidden, "missing file") + "."
-	} else {
-		o.Warnings = []string{"No missing file matches `" + pattern + "` now. It is saved, so it applies to future requests."}
+	var done []string
+	for _, pattern := range patterns {
+		hidden, err := u.countIgnored(r, pattern)
+		switch {
+		case err != nil:
+			return o, err
+		case hidden > 0:
+			done = append(done, "The list now ignores "+pattern+", which matches "+render.Count(hidden, "missing file")+".")
+		default:
+			o.Warnings = append(o.Warnings, "No missing file matches `"+pattern+"` now. It is saved, so it applies to future requests.")
+		}
 	}
-	_, err = u.api.IgnoreModules(r.Context(), api.IgnoreRequest{Add: []string{pattern}})
+	o.Text = strings.Join(done, " ")
+	_, err := u.api.IgnoreModules(r.Context(), api.IgnoreRequest{Add: patterns})
 	return o, err
 }
 

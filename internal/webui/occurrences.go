@@ -93,6 +93,37 @@ func newOccurrencesView(in *api.Occurrences) *occurrencesView {
 	return v
 }
 
+// unlistedPackages counts the packages with a key that are not good. An answer has the files of only some of them.
+type unlistedPackages struct {
+	Listed, Total int
+	All           string // address of the list of all packages with the key
+}
+
+// findUnlisted returns nil if an answer has all packages that are not good. Another table lists the good ones.
+func (u *UI) findUnlisted(r request, a api.FindResponse) *unlistedPackages {
+	if len(a.Found) < 2 {
+		return nil
+	}
+	page, err := u.api.Packages(r.Context(), api.PackagesQuery{Contains: a.Query, Limit: 1, Count: true})
+	if err != nil || page.Total == nil { // packages cannot be listed by the key of a source file
+		return nil
+	}
+	listed := map[catalog.PackageID]bool{}
+	for _, f := range a.Found {
+		if f.Candidate.State != catalog.StateGood {
+			listed[f.Candidate.Package] = true
+		}
+	}
+	total := *page.Total
+	if a.In != nil {
+		total -= a.In.Builds()
+	}
+	if total <= len(listed) {
+		return nil
+	}
+	return &unlistedPackages{Listed: len(listed), Total: total, All: packagesWith(url.Values{"contains": {a.Query}})}
+}
+
 // describeFile adds the releases and the comparison of the code if a report is about one file.
 func (r *findResult) describeFile(rep api.FileReport) {
 	for _, k := range rep.Keys {

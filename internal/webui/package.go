@@ -223,7 +223,7 @@ func (u *UI) undeletePackage(r request) (outcome, error) {
 }
 
 func (u *UI) retryPackage(r request) (outcome, error) {
-	id, o := onPackage(r, "The package will be validated again.")
+	id, o := onPackage(r, "Started a new validation.")
 	return o, u.api.Retry(r.Context(), id)
 }
 
@@ -238,7 +238,7 @@ func (u *UI) acceptAndRetry(r request) (outcome, error) {
 	if _, err := u.api.AcceptGaps(r.Context(), q); err != nil {
 		return o, err
 	}
-	o.Text = "Accepted the gaps of " + render.Count(len(q.Patterns), "file") + " in all versions of " + q.Product + ". The package will be validated again."
+	o.Text = "Accepted the gaps of " + render.Count(len(q.Patterns), "file") + " in all versions of " + q.Product + ", and started a new validation."
 	return o, u.api.Retry(r.Context(), id)
 }
 

@@ -55,7 +55,9 @@ func (f *fakeAPI) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := json.NewEncoder(w).Encode(answer); err != nil {
 		return nil, err
 	}
-	return w.Result(), nil
+	resp := w.Result()
+	resp.Request = r
+	return resp, nil
 }
 
 // wasAsked reports whether a request began with a text.

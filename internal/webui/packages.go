@@ -168,7 +168,15 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 			*p.time = end
 		}
 	}
-	return f, q, nil
+	return f, q, checkPeriod(f.Since, f.Until)
+}
+
+// checkPeriod checks the order of the fields From and To. Each is empty, or has the form 2026-12-31.
+func checkPeriod(from, to string) error {
+	if to != "" && from > to {
+		return badInput("The From date is after the To date.")
+	}
+	return nil
 }
 
 // newPackageTable returns a table for addPackages.

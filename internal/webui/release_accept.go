@@ -80,7 +80,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	}
 	for _, m := range stored.Matches {
 		if m.Gaps == 0 {
-			o.Warnings = append(o.Warnings, render.PatternMatches(m, stored.Checked))
+			o.Warnings = append(o.Warnings, "The pattern "+render.PatternMatches(m, stored.Checked))
 		} else {
 			o.Text += " " + render.PatternMatches(m, stored.Checked)
 		}

@@ -89,6 +89,9 @@ func (u *UI) retention(r request) (*Page, error) {
 	if err != nil {
 		return p, err
 	}
+	if v.Replaced != nil && slices.Equal(v.Replaced.Rules, preview.Rules) { // as after Save and Back
+		v.Replaced, v.Tried = nil, false
+	}
 	counts := &Table{ID: "rules", Caption: "Effect of each rule", Columns: []string{"Rule", "Keeps", "Deletes"}}
 	for i := range preview.ByRule {
 		c := preview.ByRule[(i+1)%len(preview.ByRule)] // packages without a rule come last

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/sys/lazyre"
 )
 
 // A ruleRow has the fields of one retention rule, as the visitor has typed them.
@@ -155,10 +156,13 @@ func (r *ruleRow) rule() string {
 	case !limited && !r.Forever:
 		r.Error = "This rule would keep nothing. Enter at least one number, or check Keep forever."
 	case err != nil:
-		r.Error = ruleError(err)
+		r.Error = sentence(quotedRule().ReplaceAllString(message(err), ""))
 	}
 	return text
 }
+
+// quotedRule matches the start of an error that repeats a rule in the form of the command line, which the visitor has not typed.
+var quotedRule = lazyre.New(`^retention rule "(?:[^"\\]|\\.)*": `)
 
 func ruleError(err error) string { return sentence(message(err)) }
 

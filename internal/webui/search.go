@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/render"
+	"symkeep/internal/symid"
 	"symkeep/internal/webui/manual"
 )
 
@@ -113,14 +114,26 @@ func isFullFileName(text, name string) bool {
 	return strings.EqualFold(text, name) && strings.Contains(name, ".")
 }
 
-// findOrManual treats the search text as a debugger log. If it contains no symbols or stack frames, it may be an error message
-// or a question, so the page shows the results from the manual instead.
+// findOrManual treats the search text as a debugger log. If it contains no symbols or stack frames, it may be the local path of a
+// file. Otherwise it may be an error message or a question, so the page shows the results from the manual instead.
 func (u *UI) findOrManual(r request, v searchView) (*Page, error) {
 	p, err := u.find(r)
-	if err == nil && p.Status == http.StatusBadRequest && len(v.Manual) > 0 {
+	if err != nil || p.Status != http.StatusBadRequest {
+		return p, err
+	}
+	if name := symid.BaseName(strings.Trim(v.Text, `"`)); u.hasBuilds(r, name) {
+		return u.moduleNamed(r, name)
+	}
+	if len(v.Manual) > 0 {
 		return searchPage(v), nil
 	}
-	return p, err
+	return p, nil
+}
+
+// hasBuilds reports whether a package contains a file with this name.
+func (u *UI) hasBuilds(r request, name string) bool {
+	page, err := u.api.Module(r.Context(), api.ModuleQuery{Name: name, Limit: 1})
+	return err == nil && len(page.Builds) > 0
 }
 
 func isWord(text string) bool {

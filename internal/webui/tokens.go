@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -36,6 +37,9 @@ func (tokensView) Roles() []tag {
 
 func (u *UI) tokens(r request) (*Page, error) {
 	list, err := u.api.Tokens(r.Context())
+	if errors.Is(err, catalog.ErrUnavailable) { // the form keeps its input
+		return &Page{Title: "Tokens", Template: "tokens", Content: tokensView{}}, err
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +102,12 @@ func productsCell(products []string, noSources bool) Cell {
 }
 
 func jobRuleTable(rules []api.JobRule) *Table {
-	t := &Table{ID: "trust", Caption: "Single sign-on and CI trust rules", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims"},
+	t := &Table{ID: "trust", Caption: "Single sign-on and CI trust rules", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims", "Audience", "Id"}, Minor: []string{"Audience", "Id"},
 		Empty: "There are no rules. CI jobs and people can log in with OpenID Connect: see `symkeep cluster trust add --help`."}
 	for _, rule := range rules {
 		claims := render.Pairs(rule.Claims)
 		t.Rows = append(t.Rows, []Cell{{Text: cmp.Or(rule.Label, rule.ID), Note: rule.Warning, Prose: rule.Warning != ""}, {Text: string(rule.Role), Mark: "quiet", Note: render.PersonalTokens(rule)},
-			productsCell(rule.Products, rule.NoSources), text(rule.Issuer), text(strings.Join(claims, ", "))})
+			productsCell(rule.Products, rule.NoSources), text(rule.Issuer), text(strings.Join(claims, ", ")), text(rule.Audience), {Text: rule.ID, Code: true}})
 	}
 	return t
 }

@@ -220,7 +220,7 @@ func (u *UI) show(w http.ResponseWriter, r request, f pageFunc) {
 	case err == nil:
 		err = u.render(w, r.Request, r.who, p)
 	case p != nil && !r.exporting() && isForVisitor(err):
-		p.Notice = errorNotice(err)
+		p.Notice = withPageError(r.Request, err)
 		err = u.render(w, r.Request, r.who, p)
 	}
 	if err != nil {

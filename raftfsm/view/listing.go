@@ -39,6 +39,9 @@ type PackageFilter struct {
 	UsedSince   time.Time // a use is recorded for then or later
 	UnusedSince time.Time // opened before, and certainly not used since
 
+	// NoRefused omits the packages that were discarded before they had a file, which is what a refused upload leaves. State must be empty.
+	NoRefused bool
+
 	Contains *FileMatch // may be nil
 	Pinned   bool       // by its own pin or with its release
 
@@ -108,7 +111,7 @@ func (views Views) onlyPinned(all []catalog.Package) ([]catalog.Package, error) 
 // CountPackages returns how many packages match a filter, if it can tell without reading their rows.
 func (views Views) CountPackages(filter PackageFilter) (count int, known bool, err error) {
 	others := filter
-	others.State, others.Contains = "", nil
+	others.State, others.Contains, others.NoRefused = "", nil, false
 	switch {
 	case !others.isEmpty():
 		return 0, false, nil
@@ -123,7 +126,30 @@ func (views Views) CountPackages(filter PackageFilter) (count int, known bool, e
 			count += n
 		}
 	}
-	return count, true, nil
+	if !filter.NoRefused || filter.State != "" {
+		return count, true, nil
+	}
+	refused, err := views.countRefused()
+	return count - refused, true, err
+}
+
+func isRefused(p catalog.Package) bool { return p.Discarded && p.Files == 0 }
+
+// countRefused reads the expired packages, whose rows are kept only for some days.
+func (views Views) countRefused() (count int, err error) {
+	var next catalog.PackageID
+	for {
+		var page []catalog.Package
+		page, next, err = views.Packages(PackageFilter{State: catalog.StateExpired}, next, listedRows)
+		for _, p := range page {
+			if isRefused(p) {
+				count++
+			}
+		}
+		if err != nil || next == "" {
+			return count, err
+		}
+	}
 }
 
 func (f PackageFilter) isEmpty() bool {

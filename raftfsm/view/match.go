@@ -98,6 +98,9 @@ func (m *matcher) match(row []byte) *schema.PackageRow {
 	if !f.DeletedSince.IsZero() && m.deletedAt(r).Before(f.DeletedSince) {
 		return nil
 	}
+	if f.NoRefused && isRefused(r.Package) {
+		return nil
+	}
 	if !m.matchesUse(r) {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
+	"symkeep/symhttp/openapi"
 )
 
 // A StatusReporter shows the state of the cluster, and whether the requests of a debugger reach it.
@@ -17,7 +18,7 @@ type StatusReporter interface {
 	ClientSettings(ctx context.Context) (api.ClientSettings, error)
 	// WatchRequests returns the latest requests that debuggers sent from an address to any member, latest
 	// first. All members store further requests from this address for a while.
-	WatchRequests(ctx context.Context, from netip.Addr) (api.DebuggerRequests, error)
+	WatchRequests(ctx context.Context, from netip.Addr, test string) (api.DebuggerRequests, error)
 }
 
 // Status returns the routes that show the cluster and the latest requests of debuggers.
@@ -27,9 +28,11 @@ func Status(node StatusReporter) symhttp.Group {
 		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(node.ClusterStatus), "show members, disks, replicas and alarms"),
 		symhttp.Get("/api/v1/cluster/copies", reader, symhttp.Show(node.CountCopies), "count the replicas on running nodes"),
 		symhttp.Get("/api/v1/connect", gate.Anybody, symhttp.Show(node.ClientSettings), "show the cluster URL and which clients need a token"),
-		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests), "list recent debugger requests from the caller's IP address"),
+		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests, testParam), "list recent debugger requests from the caller's IP address"),
 	)
 }
+
+var testParam = openapi.InQuery[string]("test", "any ID, to omit the requests from before the first call with it")
 
 type status struct{ node StatusReporter }
 
@@ -37,5 +40,5 @@ type status struct{ node StatusReporter }
 // other's requests.
 func (h status) debuggerRequests(ctx context.Context, rq *symhttp.Request) (api.DebuggerRequests, error) {
 	from, _ := rq.Client()
-	return h.node.WatchRequests(ctx, from)
+	return h.node.WatchRequests(ctx, from, symhttp.Clip(rq.Query("test")))
 }

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // A Catalog provides the tokens of the cluster, and the settings that say which requests need one.
@@ -68,7 +69,7 @@ func (g *Gate) Authorize(rc *fasthttp.RequestCtx, need catalog.Role, readSecret 
 		return err
 	}
 	if t := rc.UserValue(callerKey{}).(*access.Caller).Token; t.Scope().Limited() {
-		return forbidden("token %s (%s) is a scoped token: this request requires a token created without --product or --no-sources", t.ID(), t.Label)
+		return forbidden("token %s (%s) is a scoped token: this request requires %s", t.ID(), t.Label, render.AdviceUnscopedToken.Text())
 	}
 	return nil
 }

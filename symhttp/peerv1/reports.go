@@ -20,7 +20,7 @@ type Reporter interface {
 	// OwnAuditLog returns a page of the entries of this node, the newest first.
 	OwnAuditLog(q api.AuditQuery) ([]audit.Entry, error)
 	// OwnRequests returns the latest requests of debuggers from an address to this node, and remembers further ones for a while.
-	OwnRequests(from netip.Addr) []api.DebuggerRequest
+	OwnRequests(from netip.Addr, test string) []api.DebuggerRequest
 	// ScrubNow begins to verify every copy of this node, and does not wait for it.
 	ScrubNow(ctx context.Context) error
 }
@@ -68,7 +68,7 @@ func (h reports) debuggerRequests(_ context.Context, rq *symhttp.Request) ([]api
 	if err != nil {
 		return nil, symhttp.Refuse(http.StatusBadRequest, "address %q: %v", symhttp.Clip(text), err)
 	}
-	return h.node.OwnRequests(from), nil
+	return h.node.OwnRequests(from, rq.Query("test")), nil
 }
 
 func (h reports) scrubNow(ctx context.Context) (symhttp.Done, error) {

@@ -16,6 +16,7 @@ import (
 const (
 	maxRequests  = api.MaxDebuggerRequests
 	maxAddresses = 256 // watched at the same time
+	maxTests     = 32  // of one address
 )
 
 // Requests has the latest requests to one node. A nil Requests has none and stores none.
@@ -29,6 +30,28 @@ type Requests struct {
 type watch struct {
 	until    time.Time
 	requests []api.DebuggerRequest // the latest one last
+	tests    []test                // the latest one last
+}
+
+// A test has its start by the clock of this node, so it does not matter whether the clocks of the nodes agree.
+type test struct {
+	id    string
+	start time.Time
+}
+
+// startOf returns when a test was first mentioned, or the zero time if id is empty.
+func (w *watch) startOf(id string, now time.Time) time.Time {
+	if id == "" {
+		return time.Time{}
+	}
+	if at := slices.IndexFunc(w.tests, func(t test) bool { return t.id == id }); at >= 0 {
+		return w.tests[at].start
+	}
+	if len(w.tests) == maxTests {
+		w.tests = slices.Delete(w.tests, 0, 1)
+	}
+	w.tests = append(w.tests, test{id, now})
+	return now
 }
 
 // Watching reports whether somebody watches any address, so that Add must be called. It is fast, because it
@@ -51,8 +74,8 @@ func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
 }
 
 // Watch returns the latest requests from an address, latest last. It also makes Add store further requests
-// from this address for api.DebuggerTestTime.
-func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
+// from this address for api.DebuggerTestTime. Unless testID is empty, it omits those from before the first call with this ID.
+func (r *Requests) Watch(from netip.Addr, testID string, now time.Time) []api.DebuggerRequest {
 	if r == nil {
 		return nil
 	}
@@ -73,7 +96,15 @@ func (r *Requests) Watch(from netip.Addr, now time.Time) []api.DebuggerRequest {
 	}
 	w.until = now.Add(api.DebuggerTestTime)
 	r.watching.Store(true)
-	return slices.Clone(w.requests)
+	start := w.startOf(testID, now)
+	var list []api.DebuggerRequest
+	for _, q := range w.requests {
+		if !q.Time.Before(start) {
+			q.AgeMillis = now.Sub(q.Time).Milliseconds()
+			list = append(list, q)
+		}
+	}
+	return list
 }
 
 // removeExpired removes the addresses that nobody watches any more. The caller holds r.mu.

@@ -6,30 +6,53 @@
 let busy = false;
 
 // The address of a result lacks crash messages and groups, so this page keeps its results for Back and Forward. Each history entry
-// has the key of its result.
+// has the key of its result. It also has a copy of a result that its address cannot bring back, for a return from another page.
 const results = new Map();
-let shownKey;
+const visitor = document.querySelector(".who span")?.textContent;
+let shown;
 
 function rememberResult() {
-  shownKey = Math.random();
-  results.set(shownKey, {content: document.querySelector("main"), title: document.title});
-  return shownKey;
+  const content = document.querySelector("main");
+  const isPosted = content.querySelector("[data-address], #groups");
+  shown = {key: Math.random(), visitor, title: document.title, copy: isPosted ? content.outerHTML : ""};
+  results.set(shown.key, content);
 }
 
-function showResult({content, title}) {
+// setEntry calls history.pushState or history.replaceState for the result that is shown.
+function setEntry(method, address) {
+  try {
+    history[method](shown, "", address);
+  } catch { // browsers limit the size of an entry
+    history[method]({...shown, copy: ""}, "", address);
+  }
+}
+
+function showResult(content, title) {
   document.querySelector("main").replaceWith(content);
   document.title = title;
   setChosenFiles([], "No files selected.");
   hideFailure();
 }
 
-history.replaceState(rememberResult(), "");
-addEventListener("popstate", ({state: key}) => {
-  if (key === null) return history.replaceState(shownKey, ""); // a link within the result
-  if (key === shownKey) return;
-  if (!results.has(key)) return location.reload();
-  shownKey = key;
-  showResult(results.get(key));
+// returnTo shows the result of a history entry, and reports whether it could.
+function returnTo(entry) {
+  if (entry?.copy && entry.visitor === visitor && !results.has(entry.key)) {
+    results.set(entry.key, new DOMParser().parseFromString(entry.copy, "text/html").querySelector("main"));
+  }
+  if (!results.has(entry?.key)) return false;
+  shown = entry;
+  showResult(results.get(entry.key), entry.title);
+  return true;
+}
+
+const isReturn = performance.getEntriesByType("navigation")[0]?.type === "back_forward"; // a reload asks the server again
+if (!isReturn || !returnTo(history.state)) {
+  rememberResult();
+  setEntry("replaceState");
+}
+addEventListener("popstate", ({state: entry}) => {
+  if (entry === null) return setEntry("replaceState"); // a link within the result
+  if (entry.key !== shown.key && !returnTo(entry)) location.reload();
 });
 
 function showResponse({status, response: page, responseURL}) {
@@ -40,8 +63,9 @@ function showResponse({status, response: page, responseURL}) {
     throw new Refusal(reason ?? `The server responded with status ${status}. Upload fewer files at once, or run \`symkeep symbolicate\`.`);
   }
   const address = content.querySelector("[data-address]")?.dataset.address ?? "/ui/crashes";
-  showResult({content, title: page.title});
-  history.pushState(rememberResult(), "", address);
+  showResult(content, page.title);
+  rememberResult();
+  setEntry("pushState", address);
   content.focus();
   scrollTo(0, 0);
 }

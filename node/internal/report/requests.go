@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -18,28 +19,34 @@ func (r *Reporter) RecentRequests() *requestlog.Requests { return &r.requests }
 
 // WatchRequests returns the latest requests of debuggers from an address to any member. It also makes all members record
 // further requests from this address for a while.
-func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr) (api.DebuggerRequests, error) {
+func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr, test string) (api.DebuggerRequests, error) {
 	out := api.DebuggerRequests{From: from.String(), Requests: []api.DebuggerRequest{}}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	for a := range members.Ask(ctx, r.fsm.Members(), func(ctx context.Context, m catalog.Member) ([]api.DebuggerRequest, error) {
 		switch {
 		case m.ID == r.self:
-			return r.OwnRequests(from), nil
+			return r.OwnRequests(from, test), nil
 		case !r.members.Alive(m.ID):
 			return nil, fmt.Errorf("node %s is dead: %w", m.Name, catalog.ErrUnavailable)
 		}
-		return r.peers.DebuggerRequests(ctx, r.members.AddrOf(m), from)
+		return r.peers.DebuggerRequests(ctx, r.members.AddrOf(m), from, test)
 	}) {
-		out.Requests = append(out.Requests, a.Value...) // a member that does not answer has answered no debugger either
+		out.Requests = append(out.Requests, a.Value...)
+		if a.Err != nil {
+			out.Silent = append(out.Silent, a.Member.Name)
+		}
 	}
-	slices.SortStableFunc(out.Requests, func(a, b api.DebuggerRequest) int { return b.Time.Compare(a.Time) })
+	slices.Sort(out.Silent)
+	slices.SortStableFunc(out.Requests, func(a, b api.DebuggerRequest) int {
+		return cmp.Or(cmp.Compare(a.AgeMillis, b.AgeMillis), b.Time.Compare(a.Time))
+	})
 	return out, nil
 }
 
 // OwnRequests returns the latest requests from an address to this node, and makes this node record further ones for a while.
-func (r *Reporter) OwnRequests(from netip.Addr) []api.DebuggerRequest {
-	return r.requests.Watch(from, time.Now())
+func (r *Reporter) OwnRequests(from netip.Addr, test string) []api.DebuggerRequest {
+	return r.requests.Watch(from, test, time.Now())
 }
 
 func (r *Reporter) describeAccess(a catalog.Access) api.ClusterAccess {

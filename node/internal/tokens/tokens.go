@@ -44,8 +44,8 @@ func (r *Registry) labelWarnings(created api.Token) []string {
 	if len(ids) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the label %q is already used by %s (%s); if the new token is a replacement, run `symkeep token revoke %s`",
-		created.Label, render.Count(len(ids), "valid token"), render.FirstOf(ids, 5), strings.Join(ids[:min(len(ids), 5)], " "))}
+	return []string{fmt.Sprintf("the label %q is already used by %s (%s); if the new token is a replacement, %s",
+		created.Label, render.Count(len(ids), "valid token"), render.FirstOf(ids, 5), render.AdviceRevoke.Text(strings.Join(ids[:min(len(ids), 5)], " ")))}
 }
 
 // createToken gives t a secret, a creator and its timestamps, and stores it. With a lifetime of 0, it never expires.

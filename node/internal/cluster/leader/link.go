@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/suspend"
 	"symkeep/node/internal/cluster"
@@ -49,7 +50,7 @@ var (
 	// ErrNoCluster is the error of a node that has never been in a cluster.
 	ErrNoCluster = fmt.Errorf("this node does not belong to a cluster yet: start it with --join, or run `symkeep cluster join`: %w", catalog.ErrUnavailable)
 	// ErrNoLeader is the error of a node that does not know a leader now.
-	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters (`symkeep cluster check` shows which are down): %w", catalog.ErrUnavailable)
+	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters (%s): %w", render.AdviceFindDown.Text(), catalog.ErrUnavailable)
 )
 
 // A Config has the parts of the node that a Link needs.

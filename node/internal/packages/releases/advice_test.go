@@ -42,6 +42,13 @@ func TestAdviceOnPinnedFailure(t *testing.T) {
 	}
 }
 
+func TestAdviceOnDeletedVersion(t *testing.T) {
+	w := newWorldAt(t, raftfsm.MaxFeature)
+	only := w.push("app", "1 good a")
+	w.Apply(raftfsm.DeletePackage{Package: only})
+	w.wantCommands(t, "app", "1", "package undelete "+string(only))
+}
+
 func TestAdviceOnDeletedDependency(t *testing.T) {
 	w := newWorldAt(t, raftfsm.MaxFeature)
 	libraries := []catalog.File{w.elf("libengine.so"), w.elf("libsound.so")}

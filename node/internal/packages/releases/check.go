@@ -198,9 +198,18 @@ func (s *Service) findGaps(ctx context.Context, selected *selection, q api.Relea
 	c.checkShipped(q)
 	c.compare(all[1:])
 	if len(c.builds) == 0 && len(out.Gaps) == 0 {
-		c.addGap(gap{kind: api.GapNotPushed, awaited: true, text: "This version has no good package that contains a binary.", next: "Push the build."}, "")
+		c.addGap(gap{kind: api.GapNotPushed, awaited: true, text: "This version has no good package that contains a binary.", next: adviceOnEmptyVersion(out.Notes)}, "")
 	}
 	return c.err
+}
+
+func adviceOnEmptyVersion(notes []api.ReleaseGap) string {
+	for _, note := range notes {
+		if note.Kind == api.GapDeleted {
+			return adviceOnDeleted(note.Package)
+		}
+	}
+	return "Push the build."
 }
 
 func (c *checker) ignoreByLabels() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 )
 
@@ -111,8 +112,12 @@ func (c *checker) reportMissing(missing []*program) {
 // deleted turns a gap into the one for a program whose package is in the trash.
 func (x gap) deleted(g *program) gap {
 	x.kind, x.pkg = api.GapDeleted, g.main.from.ID
-	x.text, x.next = "The package was deleted.", render.AdviceRestore.Text(string(x.pkg))+", or push the build again."
+	x.text, x.next = "The package was deleted.", adviceOnDeleted(x.pkg)
 	return x
+}
+
+func adviceOnDeleted(id catalog.PackageID) string {
+	return render.AdviceRestore.Text(string(id)) + ", or push the build again."
 }
 
 // isSuppliedElsewhere reports whether debuggers still get what a deleted program gave them.

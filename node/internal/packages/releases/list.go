@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 const (
@@ -149,7 +150,7 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 
 // productAdvice helps to find the product that was meant by an unknown name.
 func productAdvice(products map[string]*product, name string) string {
-	advice := "run `symkeep package list` to see the products"
+	advice := render.AdviceListProducts.Text()
 	for other := range products {
 		if strings.EqualFold(other, name) {
 			advice = fmt.Sprintf("the closest match is %q", other)

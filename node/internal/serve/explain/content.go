@@ -15,6 +15,7 @@ func (f *finder) lookUpContent(q *question) error {
 	if notDigest != nil {
 		return nil //nolint:nilerr // it is an ordinary ID
 	}
+	q.isAboutFile = true
 	match := &view.FileMatch{Digest: digest}
 	for _, state := range []catalog.State{catalog.StateGood, ""} {
 		packages, _, err := f.fsm.Packages(view.PackageFilter{Contains: match, State: state}, "", 1)

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -97,8 +97,7 @@ func (q *question) adviseOnLoneBinary() {
 	}
 	switch q.out.Exempt {
 	case catalog.NotExempt:
-		q.out.Next += fmt.Sprintf("; for a third-party binary, run `symkeep release accept %s %s`",
-			commandWord(binary.Product, "PRODUCT"), commandWord(cmp.Or(q.nearName, "FILE"), "FILE"))
+		q.out.Next += "; " + render.AdviceAcceptBinary.Text(commandWord(binary.Product, "PRODUCT")+" "+commandWord(cmp.Or(q.nearName, "FILE"), "FILE"))
 	case catalog.ExemptWaiver:
 		q.out.Next = "no action is needed, because the product has accepted this gap"
 	default:

@@ -92,6 +92,9 @@ func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 		if err := f.notePDB(q); err != nil {
 			return nil, err
 		}
+		if err := f.noteDebugFile(q); err != nil {
+			return nil, err
+		}
 	}
 	if err := f.findWaiting(all); err != nil {
 		return nil, err
@@ -168,6 +171,8 @@ type question struct {
 	best  map[symid.IndexKey]api.Answer // the best answer for each path, by its first key; missing: no file has any of its keys
 	out   api.FindResponse
 
+	isAboutFile bool // the client has the file or its SHA-256, and does not repeat the request of a debugger
+
 	lacking *question      // about a file that the served file needs, and that is not served
 	guest   *api.FoundFile // a better file that the reader does not get, because its id belongs to another product
 	cached  *upstream.File // of api.AnswerUpstream
@@ -179,7 +184,7 @@ type question struct {
 }
 
 func newQuestion(q api.FindQuery, parsed symid.Query) *question {
-	return &question{query: parsed, name: symid.BaseName(q.Name), best: map[symid.IndexKey]api.Answer{},
+	return &question{query: parsed, name: symid.BaseName(q.Name), isAboutFile: !q.Local.SHA256.IsZero(), best: map[symid.IndexKey]api.Answer{},
 		out: api.FindResponse{Query: q.Q, Keys: []string{}, Found: []api.FoundFile{}, Answer: api.AnswerNeverSeen}}
 }
 

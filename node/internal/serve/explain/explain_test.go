@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -241,6 +242,39 @@ func TestFindWithoutPDB(t *testing.T) {
 				t.Errorf("find %s: note %q although the PDB is served", k.Query(), got.Note)
 			}
 		}
+	}
+}
+
+// TestFindStrippedFile expects that the answer about a binary itself says whether its debug info is served.
+func TestFindStrippedFile(t *testing.T) {
+	s := newShelf(t)
+	key := symid.BuildIDKey(elf, symid.Executable, "prog")
+	id := s.Commit("prog")
+	token := s.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
+	s.Apply(raftfsm.AddKeys{Package: id, Token: token, Reports: []catalog.FileReport{{Kind: catalog.KindELF, Keys: []catalog.RankedKey{{Key: key, Rank: 5}}}}})
+	s.Apply(raftfsm.RecordVerdict{Package: id, Token: token, Files: 1})
+	digest := s.find(key.Query(), "").Found[0].Digest
+	wantNote := func(want string) {
+		t.Helper()
+		for _, q := range []api.FindQuery{{Q: digest.String()}, {Q: key.Query(), Local: api.LocalFile{SHA256: digest}}} {
+			got, err := s.FindKeys(t.Context(), []api.FindQuery{q})
+			if err != nil || got[0].Answer != api.AnswerServed || got[0].Note != want {
+				t.Errorf("find %s = %+v, %v, want the note %q", q.Q, got, err, want)
+			}
+		}
+	}
+	wantNote("prog was pushed (app 1), but no good package has its debug info")
+	s.CommitGood("prog.debug", symid.BuildIDKey(elf, symid.Debuginfo, "prog.debug"))
+	wantNote("")
+}
+
+// TestFindSiblingOfFailedFile asks for a debug file that was too broken to have a key.
+func TestFindSiblingOfFailedFile(t *testing.T) {
+	s := newShelf(t)
+	failed := s.CommitValidated("prog", []catalog.Finding{{Code: "X", Severity: catalog.Error}}, symid.BuildIDKey(elf, symid.Executable, "prog"))
+	got := s.want(symid.BuildIDKey(elf, symid.Debuginfo, "").Query(), api.AnswerNeverSeen, "never seen", "fix the errors and push again; to see all findings, run symkeep package show "+string(failed))
+	if reason := (render.Lookup{Key: &got}).Reason(); reason != "the push of this build failed" {
+		t.Errorf("reason = %q, want the failed push", reason)
 	}
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
@@ -46,6 +47,29 @@ func (f *finder) findLacking(q *question, depth int) error {
 			return nil
 		}
 	}
+	return nil
+}
+
+// noteDebugFile adds a note to the answer about a stripped ELF or Mach-O binary if only the binary itself is served.
+func (f *finder) noteDebugFile(q *question) error {
+	served, ok := q.fileOfAnswer()
+	if !ok || !q.isAboutFile || q.out.Answer != api.AnswerServed {
+		return nil
+	}
+	file, err := f.fsm.File(served.Candidate.Package, served.Candidate.File)
+	if err != nil || file.Kind == catalog.KindPE {
+		return err
+	}
+	keys, err := f.debugKeys(file)
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	for _, k := range keys {
+		if _, found, err := f.fsm.Find([]symid.Key{k}); found || err != nil {
+			return err
+		}
+	}
+	q.out.Note = fmt.Sprintf("%s was pushed (%s %s), but no good package has its debug info", symid.BaseName(file.Path), served.Product, served.Version)
 	return nil
 }
 

@@ -180,7 +180,7 @@ func (q *question) advice(f *finder) string {
 		}
 		return "push the files again"
 	case api.AnswerFailed:
-		return "fix the errors and push again; " + render.AdviceSeeFindings.Text(string(id))
+		return fixFailure(id)
 	}
 	if f.noSources && q.asksFor(symid.KindSource) {
 		return "use a token with permission to read source files"
@@ -197,10 +197,17 @@ func (q *question) advice(f *finder) string {
 	return "push the build that produced this file" + addVendor
 }
 
+func fixFailure(id catalog.PackageID) string {
+	return "fix the errors and push again; " + render.AdviceSeeFindings.Text(string(id))
+}
+
 var addVendor = "; for a system or third-party file, " + render.AdviceAddUpstream.Text()
 
 // similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
 func (q *question) similarAdvice(m api.NearMiss) string {
+	if m.IsFailedBuild() {
+		return fixFailure(m.Package)
+	}
 	if m.State != catalog.StateGood {
 		return "check the state of the package that contains " + render.AdviceCheckSimilar.Text(string(m.Package))
 	}

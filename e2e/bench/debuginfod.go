@@ -55,7 +55,7 @@ func (c contest) onPackage(ctx context.Context, deb string) error {
 		return err
 	}
 	err = c.withServers(ctx, "packed", deb, "-U", pool, func(n *node, peer *debuginfod) error {
-		return c.firstDownload(ctx, "debuginfod serves from the deb", n, peer, files, c.cfg.rounds)
+		return c.firstDownload(ctx, "debuginfod serves from the deb", n, peer, files, 1) // it takes a minute
 	})
 	if err != nil {
 		return err

@@ -215,7 +215,7 @@ func (s *Store) takeBack(all []*arrival) {
 	}
 }
 
-// makeShard makes the directory of a blob, and the one above it.
+// makeShard makes a directory of blobs, and the one above it.
 func (s *Store) makeShard(low string) error {
 	for _, dir := range []string{filepath.Dir(low), low} {
 		s.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -72,29 +73,34 @@ func (s *Store) Reinstate(ctx context.Context, wanted func(catalog.Digest) bool)
 		if _, err := VerifyPath(ctx, path, e.digest); err != nil {
 			return ctx.Err()
 		}
-		if err := s.moveBack(path, e.digest); err != nil {
+		entry, err := s.readEntry(path, e.digest) // before the move, so that another read error leaves it here for the next attempt
+		if err != nil {
+			return ctx.Err()
+		}
+		if err := s.moveBack(path, entry); err != nil {
 			return err
 		}
 		back = append(back, e.digest)
-		return s.takeIn(e.digest)
+		return nil
 	})
 	return back, err
 }
 
 // moveBack moves a file out of the quarantine, unless the blob was stored again meanwhile.
-func (s *Store) moveBack(path string, d catalog.Digest) error {
+func (s *Store) moveBack(path string, e Entry) error {
+	d := e.Digest
 	defer s.locks.lock(d)()
 	if s.Has(d) {
 		return nil
 	}
-	if err := s.makeShard(s.Path(d)); err != nil {
+	if err := s.makeShard(filepath.Dir(s.Path(d))); err != nil {
 		return err
 	}
 	if err := s.fs.Rename(path, s.Path(d)); err != nil {
 		return err
 	}
 	_ = s.fs.Remove(path + reasonSuffix) // otherwise it is pruned later
-	return nil
+	return s.addToIndex(e)
 }
 
 const reasonSuffix = ".reason"

@@ -3,9 +3,11 @@ package blobstore_test
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
+	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -47,5 +49,37 @@ func TestQuarantined(t *testing.T) {
 	want("after both are pruned", 0, 0)
 	if names := left(t, s, "quarantine"); len(names) != 1 {
 		t.Errorf("quarantine holds %q after pruning, want local.db.17 alone", names)
+	}
+}
+
+// An unsteadyDisk fails to open one file.
+type unsteadyDisk struct {
+	blobstore.OS
+	failing string
+}
+
+func (d *unsteadyDisk) Open(path string) (*os.File, error) {
+	if path == d.failing {
+		return nil, &os.PathError{Op: "open", Path: path, Err: syscall.EIO}
+	}
+	return d.OS.Open(path)
+}
+
+// TestReinstateOnUnsteadyDisk expects that a copy is in the index once it has left the quarantine, even if the disk fails again at once.
+func TestReinstateOnUnsteadyDisk(t *testing.T) {
+	disk := new(unsteadyDisk)
+	s := open(t, blobstore.Config{Dir: t.TempDir(), FS: disk})
+	d := mustPut(t, s, "x", raw(1, 1000)).Digest
+	if err := s.Quarantine(d, syscall.EIO.Error()); err != nil {
+		t.Fatal(err)
+	}
+	disk.failing = s.Path(d)
+	back, err := s.Reinstate(t.Context(), func(catalog.Digest) bool { return true })
+	if len(back) != 1 || err != nil {
+		t.Fatalf("Reinstate = %v, %v, want the blob", back, err)
+	}
+	disk.failing = ""
+	if _, err := s.Verify(t.Context(), d); err != nil {
+		t.Errorf("Verify after the disk has recovered: %v", err)
 	}
 }

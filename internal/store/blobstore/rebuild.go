@@ -126,8 +126,7 @@ func (s *Store) reconcileShard(sh shard) error {
 	return nil
 }
 
-// takeIn adds a file that has no entry. Its last sync may be missing, and that of its
-// directory, so both are synced now.
+// takeIn adds a file that has no entry. Its last sync may be missing, and that of its directory.
 func (s *Store) takeIn(d catalog.Digest) error {
 	defer s.locks.lock(d)()
 	if _, found, err := s.index.get(d); err != nil || found {
@@ -137,6 +136,12 @@ func (s *Store) takeIn(d catalog.Digest) error {
 	if !ok {
 		return nil
 	}
+	return s.addToIndex(e)
+}
+
+// addToIndex syncs a file and its directory, and adds its entry. The caller holds the digest's lock.
+func (s *Store) addToIndex(e Entry) error {
+	d := e.Digest
 	if err := s.fs.Sync(s.Path(d)); err != nil {
 		return err
 	}
@@ -150,7 +155,7 @@ func (s *Store) takeIn(d catalog.Digest) error {
 // describe asks a blob file what it is. One that is not the blob its name says
 // is set aside. One that cannot be read is left for the next Reconcile.
 func (s *Store) describe(d catalog.Digest) (Entry, bool) {
-	e, err := s.readEntry(d)
+	e, err := s.readEntry(s.Path(d), d)
 	if err == nil {
 		return e, true
 	}
@@ -165,8 +170,8 @@ func (s *Store) describe(d catalog.Digest) (Entry, bool) {
 	return Entry{}, false
 }
 
-func (s *Store) readEntry(d catalog.Digest) (Entry, error) {
-	f, err := s.fs.Open(s.Path(d))
+func (s *Store) readEntry(path string, d catalog.Digest) (Entry, error) {
+	f, err := s.fs.Open(path)
 	if err != nil {
 		return Entry{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -115,10 +116,11 @@ func TestRecordsDependOnTheCatalogAlone(t *testing.T) {
 		d := n.pack("content", "x.pdb")
 		s := n.start().settle()
 		var ids []catalog.PackageID
+		var removed []string
 		for step := range 60 {
 			if step%20 == 19 {
 				s.stop()
-				n.spoil(random)
+				removed = append(removed, n.spoil(random)...)
 				s = n.start()
 			}
 			if len(ids) == 0 || random.IntN(2) == 0 {
@@ -144,26 +146,31 @@ func TestRecordsDependOnTheCatalogAlone(t *testing.T) {
 		n.dir += "-of-another-node"
 		n.sync()
 		n.wantRecords(got)
-		n.wantTree(tree...)
+		// Once its refs.ptr is removed, nothing proves who wrote the cabinet of a purged package, so it may stay.
+		n.wantTree(slices.DeleteFunc(tree, func(file string) bool {
+			return !n.exists(file) && slices.Contains(removed, path.Dir(file)+"/refs.ptr")
+		})...)
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}
 }
 
-// spoil damages or removes some records.
-func (n *node) spoil(random *rand.Rand) {
+// spoil damages or removes some records, and returns the names of the removed ones.
+func (n *node) spoil(random *rand.Rand) (removed []string) {
 	for name, text := range n.records() {
 		path := filepath.Join(n.dir, name)
 		switch random.IntN(6) {
 		case 0:
 			os.Remove(path)
+			removed = append(removed, name)
 		case 1:
 			damage(n.t, path, text[:random.IntN(len(text)+1)])
 		case 2:
 			damage(n.t, path, text+"0000000001")
 		}
 	}
+	return removed
 }
 
 // TestManyPackages: if there are many packages, a new one does not make the node write the lists again.

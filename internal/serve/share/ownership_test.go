@@ -201,6 +201,21 @@ func TestOwnFilesAreRecognized(t *testing.T) {
 	}
 }
 
+// TestPurgeAfterKill expects that a cabinet is recognized although the node was killed before it listed the file in refs.ptr.
+func TestPurgeAfterKill(t *testing.T) {
+	n, k := newNode(t), pdb("a.pdb", 1)
+	d := n.pack("content", "a.pdb")
+	n.publish(packageAt(1), d, k)
+	cfg := n.cfg
+	cfg.Dir, cfg.DataDir = n.dir, n.data
+	if err := share.InstallAndDie(cfg, cluster, k, d, n.Path(d)); err != nil {
+		t.Fatal(err)
+	}
+	n.become(packageAt(1), catalog.StatePurged)
+	n.sync()
+	n.wantTree()
+}
+
 // TestCatalogSetBack expects that the share removes its files of packages that a recovered catalog has never seen.
 func TestCatalogSetBack(t *testing.T) {
 	eachForm(t, func(t *testing.T, n *node) {

@@ -223,7 +223,7 @@ func (s *session) linkReplica(at place, d catalog.Digest) (linked bool, _ error)
 	if !s.tree.isLinkTo(tmp, b.file) {
 		return false, nil // the replica has just been replaced
 	}
-	err = s.install(tmp, at)
+	err = s.install(tmp, at, d)
 	return err == nil, err
 }
 
@@ -254,12 +254,12 @@ func (s *session) supply(f folder, staged *result, siblings []held) (at place, f
 			return place{}, false, err
 		}
 	}
-	err = s.install(tmp, at)
+	err = s.install(tmp, at, f.answer.served.Digest)
 	return at, err == nil, err
 }
 
 // install moves a temporary file to its place. If that adds a spelling of its name, the name's other IDs get a folder there too.
-func (s *session) install(tmp string, at place) error {
+func (s *session) install(tmp string, at place, d catalog.Digest) error {
 	before, err := s.tree.spellings(at.name)
 	if err != nil {
 		return err
@@ -267,7 +267,7 @@ func (s *session) install(tmp string, at place) error {
 	if err := s.checkPlace(at); err != nil {
 		return err
 	}
-	if err := s.tree.install(tmp, at); err != nil {
+	if err := s.tree.install(tmp, at, d); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(before, func(name string) bool { return s.tree.sameName(name, at.name) }) {

@@ -33,3 +33,15 @@ func (t *tree) sealFor(r request, d catalog.Digest) time.Time {
 func (t *tree) isSealed(name string, st fs.FileInfo) bool {
 	return st.ModTime().Unix() == t.seal(name).Unix()
 }
+
+// sealNewFolder creates an empty refs.ptr for a file that is about to arrive, unless the folder has one. Otherwise nothing would prove who
+// wrote the file if the node is killed before it has written refs.ptr, and the package is then purged.
+func (t *tree) sealNewFolder(r request, d catalog.Digest) error {
+	if t.exists(r.refs()) {
+		return nil
+	}
+	if err := t.root.WriteFile(r.refs(), nil, 0o644); err != nil {
+		return err
+	}
+	return t.setTime(r.refs(), t.sealFor(r, d))
+}

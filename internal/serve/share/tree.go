@@ -221,8 +221,8 @@ func (t *tree) open(name string) (*os.File, fs.FileInfo, error) {
 	return f, st, err
 }
 
-// install moves a finished temporary file to its place, and replaces what is there.
-func (t *tree) install(tmp string, at place) error {
+// install moves a finished temporary file with a digest to its place, and replaces what is there.
+func (t *tree) install(tmp string, at place, d catalog.Digest) error {
 	if err := t.check(); err != nil { // a directory that is being emptied must end up empty
 		return err
 	}
@@ -236,6 +236,9 @@ func (t *tree) install(tmp string, at place) error {
 		t.addSpelling(at.name)
 	}
 	err = t.mkdir(at.dir())
+	if err == nil {
+		err = t.sealNewFolder(at.request, d)
+	}
 	if err == nil {
 		err = durable.RenameIn(t.root, tmp, at.file())
 	}

@@ -16,6 +16,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // TestPushMemory sends a file that is far larger than the memory it may take. The proxy answers in place of the node, whose
@@ -58,7 +59,11 @@ func TestPushMemory(t *testing.T) {
 	if !errors.Is(err, catalog.ErrConflict) || sent.Load() != size {
 		t.Fatalf("Push = %v after %d bytes, want the error of a server that stores nothing after %d", err, sent.Load(), size)
 	}
-	if got := after.TotalAlloc - before.TotalAlloc; got > 64<<20 {
-		t.Errorf("Push of 256 MiB allocated %d MiB in total, want less than 64", got>>20)
+	limit := uint64(64 << 20)
+	if fulltest.RaceDetector {
+		limit += size / 2 // it makes sync.Pool drop a quarter of the buffers, for reading and for compressing
+	}
+	if got := after.TotalAlloc - before.TotalAlloc; got > limit {
+		t.Errorf("Push of 256 MiB allocated %d MiB in total, want less than %d", got>>20, limit>>20)
 	}
 }

@@ -36,7 +36,7 @@ func Rounds(quick, full int) int {
 // SimulationLength is like Rounds for a simulation of months or years, which would take too long with the race detector. It returns
 // full only without the detector, so add the test to the simulations in scripts/test.sh.
 func SimulationLength(quick, full int) int {
-	if raceDetector {
+	if RaceDetector {
 		return quick
 	}
 	return Rounds(quick, full)

@@ -2,4 +2,5 @@
 
 package fulltest
 
-const raceDetector = false
+// RaceDetector reports whether the tests were built with the race detector.
+const RaceDetector = false

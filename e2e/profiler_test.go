@@ -237,12 +237,7 @@ func symbolicatesMany(t *testing.T, url string) {
 // TestFirefoxProfiler loads a profile without names into the command line version of the Firefox Profiler.
 func TestFirefoxProfiler(t *testing.T) {
 	t.Parallel()
-	cache, _ := os.UserCacheDir()
-	nodejs := filepath.Join(cache, "symkeep", "nodejs", "bin", "node")
-	if _, err := os.Stat(nodejs); err != nil { // Debian's is too old, so CI may lack it
-		t.Skip("no Node.js 24: install micromamba, and run scripts/need.sh profiler")
-	}
-	program := needNPM(t, "@firefox-devtools/profiler-cli/dist/profiler-cli.js")
+	nodejs, program := need(t, "node"), needNPM(t, "@firefox-devtools/profiler-cli/dist/profiler-cli.js")
 	url, f, dir := newCluster(t, 1, nil).nodes[0].url(), newFixture(t, "firefox"), t.TempDir()
 	elf := frameIn(t, f.path("good", "linux", "app.debug"), "crash_here", mustPush(t, url, "app", f.path("good", "linux", "app.debug")))
 	const base = 0x10000000

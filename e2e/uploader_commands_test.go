@@ -59,7 +59,7 @@ func TestUploaderCommands(t *testing.T) {
 	}
 	t.Run("sentry", func(t *testing.T) {
 		j := newJob(t)
-		j.sentry("sentry", needConda(t, "nodejs/bin/node"), needNPM(t, "sentry/dist/bin.cjs"))
+		j.sentry("sentry", need(t, "node"), needNPM(t, "sentry/dist/bin.cjs"))
 		j.sentryPlugins(server, "sentry", "proguard upload")
 	})
 }

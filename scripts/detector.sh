@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# detector.sh works around a bug in Go 1.26: the race detector can crash if two timers in a synctest bubble expire on different
+# detector.sh works around a bug in Go: the race detector can crash if two timers in a synctest bubble expire on different
 # CPUs at once (https://go.dev/issue/78156). One CPU would avoid that, but would also shrink the worker pools under test.
 
 # only_detector_crashed EVENTS succeeds if crashes of the race detector are the only failures in a file from `go test -json`.

@@ -1,11 +1,10 @@
 #!/bin/sh
 # lint.sh runs gofmt on all code, go vet for Linux, Windows and macOS, and golangci-lint on the code that is newer than the first release.
-# If golangci-lint is not on the path, lint.sh installs it below the folder of scripts/cachedir.sh. It uses conda-forge
-# if micromamba is installed, which takes seconds. Otherwise it compiles the Go module.
+# It compiles golangci-lint below the folder of scripts/cachedir.sh, because one that an older Go has built rejects the code.
 set -eu
 cd "$(dirname "$0")/.."
 
-VERSION=2.12.2
+VERSION=2.16.0
 
 unformatted=$(for dir in */; do case $dir in bin/ | dist/ | tmp/) ;; *) gofmt -l "$dir" || exit ;; esac; done)
 if [ -n "$unformatted" ]; then
@@ -30,15 +29,9 @@ if ! git cat-file -e "$first^{commit}" 2>/dev/null; then
 	exit 0
 fi
 
-prefix=$(scripts/cachedir.sh)/lint
-PATH=$PATH:$prefix/bin
-if ! command -v golangci-lint >/dev/null 2>&1; then
-	if command -v micromamba >/dev/null 2>&1; then
-		micromamba create -y -q -p "$prefix" -c conda-forge "golangci-lint=$VERSION" >/dev/null
-	else
-		GOBIN=$prefix/bin CGO_ENABLED=0 go install -ldflags=-s "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$VERSION"
-	fi
-fi
+bin=$(scripts/cachedir.sh)/golangci-lint-$VERSION-$(go env GOVERSION)
+[ -x "$bin/golangci-lint" ] ||
+	GOBIN=$bin CGO_ENABLED=0 go install -ldflags=-s "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$VERSION"
 
 # All clones share the cache of golangci-lint, but it stores findings with absolute paths, and drops those of another clone.
 # So every clone is copied to the same path and checked there, one at a time. Without flock, each clone has its own cache.
@@ -58,4 +51,4 @@ else
 fi
 # With its default limit, git stops looking for moved files in so large a diff, and old code would count as new.
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0
-golangci-lint run --allow-serial-runners ./...
+"$bin/golangci-lint" run --allow-serial-runners ./...

@@ -11,18 +11,18 @@
 #   mail       an SMTP server (exim4) and openssl
 #   dovecot    an SMTP server that knows SCRAM and XOAUTH2; wants mail
 #   curl       curl
-#   node       node and npm
+#   node       only checks for Node.js 26 and npm, because Debian's are too old
 #   net        nftables, iproute2, e2fsprogs, util-linux, fuse3, procps: what breaks networks and disks
 #   lb         haproxy
 #   monitoring promtool and prometheus
 #   browser    chromium, certutil, and axe-core in CACHE/npm; wants node
 #   truth      dump_syms, minidump_stackwalk, their dumps and sentry-cli, in CACHE/npm; wants node
 #   openid     the OpenID Connect provider oidc-provider, in CACHE/npm; wants node
-#   profiler   the Firefox Profiler's profiler-cli in CACHE/npm, and Node.js in CACHE/nodejs if micromamba can install it; wants node
+#   profiler   the Firefox Profiler's profiler-cli in CACHE/npm; wants node
 #   perf       perf, lz4, pprof in CACHE/pprof, and Breakpad's core2md in CACHE/breakpad; wants node and Go
 #   kits       cmake, make and ninja, and the .NET SDK in CACHE/dotnet if micromamba can install it
 #   runtimes   the older runtimes of .NET in CACHE/dotnet-VERSION, if micromamba can install them; wants kits
-#   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also Node.js, and older SDKs in CACHE/dotnet-sdk-VERSION; wants node
+#   uploaders  sentry-cli 2 and sentry in CACHE/npm; with micromamba also older SDKs in CACHE/dotnet-sdk-VERSION; wants node
 #   symupload  g++, and Breakpad's sym_upload in CACHE/breakpad; wants node and curl
 #   compilers  g++, MinGW and rustc, whose debug information tests read, patchelf and osslsigncode; wants debuggers and clients
 #   toolchains current compilers, linkers and build systems in CACHE/toolchains; needs micromamba. Delete that directory to update them
@@ -36,7 +36,7 @@
 #   firmware   compilers for Cortex-M and RISC-V, qemu-system-arm and gdb-multiarch
 #   samply     samply, and Python with symbolic, in CACHE/samply if micromamba can install them; PDBs in CACHE/npm; wants node
 #   wine       Wine for 64 bits, which runs the program for Windows; with micromamba also PowerShell in CACHE/powershell
-#   buckets    Azurite in CACHE/npm; with micromamba also Node.js, and SeaweedFS in CACHE/seaweedfs; wants node
+#   buckets    Azurite in CACHE/npm; with micromamba also SeaweedFS in CACHE/seaweedfs; wants node
 #   kubernetes a static busybox; with micromamba also the control plane, kubectl and etcd in CACHE/kubernetes, and Traefik; wants net and curl
 #   bench      nginx and rsync, which make bench compares with, and the tools that generate its load
 #   costs      gcc, binutils, git and gzip, for the costs part of make bench
@@ -50,12 +50,12 @@
 set -eu
 
 LLVM=19 # Debian 12 has it; its tools carry the suffix
-DELVE=v1.27.2
+DELVE=v1.28.0
 PPROF=v0.0.0-20261207092506-5fc685c84086
 DOTNET=10.0
 OLDER_DOTNET="6.0 8.0"
 OLDER_SDKS="7.0 8.0 9.0" # 7.0 is the last one that contains the trimmer
-NODEJS=24
+NODEJS=26
 DART=3.12
 SEAWEEDFS=4.18
 KUBERNETES=1.34
@@ -80,7 +80,6 @@ commands() {
 	mail) echo "exim4|exim openssl" ;;
 	dovecot) echo "dovecot" ;;
 	curl) echo "curl" ;;
-	node) echo "node npm" ;;
 	net) echo "ip tc nft nsenter losetup mount umount fsfreeze mkfs.ext4 fusermount3 ps" ;;
 	lb) echo "haproxy nginx" ;;
 	monitoring) echo "promtool prometheus" ;;
@@ -91,7 +90,7 @@ commands() {
 	stacktexts) echo "g++ java pkg-config" ;;
 	compilers) echo "g++ x86_64-w64-mingw32-gcc rustc patchelf osslsigncode" ;;
 	truth | sweep | openid | profiler | causes | planted | m32 | samply | runtimes | uploaders | buckets) ;; # files, not commands: see missing and beyond_apt
-	toolchains) ;; # see beyond_apt
+	node | toolchains) ;; # see check_nodejs and beyond_apt
 	images) echo "buildah debootstrap dpkg-deb" ;;
 	qemu) echo "qemu-aarch64 aarch64-linux-gnu-gcc" ;;
 	arm64) echo "qemu-system-aarch64 aarch64-linux-gnu-g++ gdb-multiarch cpio mke2fs debugfs" ;;
@@ -116,7 +115,6 @@ packages() {
 	mail) echo "exim4-daemon-light openssl" ;;
 	dovecot) echo "dovecot-submissiond" ;;
 	curl) echo "curl ca-certificates" ;;
-	node) echo "nodejs npm" ;;
 	net) echo "nftables iproute2 e2fsprogs util-linux mount fuse3 procps" ;;
 	lb) echo "haproxy nginx-light" ;;
 	monitoring) echo "prometheus" ;;
@@ -177,7 +175,7 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	browser) "$here/npmtools.sh" axe >&2 ;;
 	truth) "$here/npmtools.sh" minidump breakpad sentry >&2 ;;
 	openid) "$here/npmtools.sh" openid >&2 ;;
-	profiler) "$here/npmtools.sh" profiler >&2 && nodejs "$("$here/cachedir.sh")/nodejs" ;;
+	profiler) "$here/npmtools.sh" profiler >&2 ;;
 	sweep) "$here/npmtools.sh" prebuilds >&2 ;;
 	images) base_system "$("$here/cachedir.sh")/debian-$IMAGE_RELEASE" ;;
 	wine) conda_program "$("$here/cachedir.sh")/powershell" pwsh powershell=7.6 ;;
@@ -190,12 +188,10 @@ beyond_apt() { # beyond_apt GROUP: what it wants from npm, Go modules and conda-
 	kits) has dotnet || dotnet_sdk "$("$here/cachedir.sh")/dotnet" $DOTNET ;;
 	uploaders)
 		"$here/npmtools.sh" sentry uploaders >&2
-		nodejs "$("$here/cachedir.sh")/nodejs"
 		for version in $OLDER_SDKS; do dotnet_sdk "$("$here/cachedir.sh")/dotnet-sdk-$version" "$version"; done
 		;;
 	buckets)
 		"$here/npmtools.sh" azurite >&2
-		nodejs "$("$here/cachedir.sh")/nodejs"
 		conda_program "$("$here/cachedir.sh")/seaweedfs" weed seaweedfs=$SEAWEEDFS
 		;;
 	kubernetes)
@@ -228,10 +224,11 @@ dotnet_runtime() { # dotnet_runtime DIR VERSION: DIR/lib/dotnet/shared has that 
 		echo "need.sh: no micromamba that can install .NET $2: the test of its stack traces will skip" >&2
 }
 
-nodejs() { # nodejs DIR: DIR/bin/node. The Node.js of Debian 12 is too old, so a failure is no error
-	[ -x "$1/bin/node" ] ||
-		{ has micromamba && micromamba create -q -y -p "$1" --override-channels -c conda-forge "nodejs=$NODEJS" >&2; } ||
-		echo "need.sh: no micromamba that can install Node.js $NODEJS: the tests with the Firefox Profiler, sentry and Azurite will skip" >&2
+check_nodejs() {
+	major=$(node -p 'parseInt(process.versions.node)' 2>/dev/null) || major=0
+	[ "$major" -ge $NODEJS ] && has npm && return
+	echo "need.sh: install Node.js $NODEJS or later with npm, for example from https://nodejs.org, and put them on the PATH" >&2
+	exit 1
 }
 
 samply() { # samply DIR: DIR/bin/samply and DIR/bin/python. Debian has neither tool, so a failure is no error
@@ -268,6 +265,7 @@ usage() {
 want=
 for group in "$@"; do
 	commands "$group" >/dev/null || { echo "need.sh: group \"$group\": unknown" >&2; usage; }
+	[ "$group" != node ] || check_nodejs
 	lack=$(missing "$group" | tr '\n' ' ')
 	[ -z "$lack" ] && continue
 	echo "need.sh: $group lacks: $lack" >&2

@@ -9,7 +9,7 @@
 #   asar       the archiver of Electron, in @electron/asar/bin
 #   axe        axe-core, which checks how accessible a page is
 #   azurite    Azurite, the emulator of Azure Blob Storage
-#   openid     oidc-provider, an OpenID Connect provider, in the last version for the Node.js of Debian 12
+#   openid     oidc-provider, an OpenID Connect provider
 #   profiler   profiler-cli, the Firefox Profiler for terminals, in @firefox-devtools/profiler-cli
 #   prebuilds  libraries for Windows, macOS, Linux and Android, with and without PDBs
 #
@@ -22,14 +22,14 @@ modules=$dir/node_modules
 
 versions() {
 	case $1 in
-	minidump) echo "minidump@0.26.0" ;;
+	minidump) echo "minidump@0.27.0" ;;
 	breakpad) echo "breakpad@11.2.0" ;;
-	sentry) echo "@sentry/cli-linux-x64@3.8.0" ;;
+	sentry) echo "@sentry/cli-linux-x64@3.8.3" ;;
 	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 sentry@0.50.0" ;;
-	asar) echo "@electron/asar@3.4.0" ;;
-	axe) echo "axe-core@4.14.1" ;;
-	azurite) echo "azurite@3.37.0" ;;
-	openid) echo "oidc-provider@8.8.1" ;;
+	asar) echo "@electron/asar@4.3.4" ;;
+	axe) echo "axe-core@4.14.2" ;;
+	azurite) echo "azurite@3.38.0" ;;
+	openid) echo "oidc-provider@9.17.0" ;;
 	profiler) echo "@firefox-devtools/profiler-cli@0.10.0" ;;
 	prebuilds) echo "node-pty@1.1.0 sodium-native@4.3.1 classic-level@3.0.0 node-api-dotnet@0.9.27" \
 		"@vscode/windows-process-tree@0.8.0 fsevents@2.3.3" ;;
@@ -39,7 +39,7 @@ versions() {
 
 installed() { # installed NAME@VERSION, or ALIAS@npm:NAME@VERSION
 	folder=${1%@*}
-	[ -d "$modules/${folder%@npm:*}" ]
+	grep -qsF "\"version\": \"${1##*@}\"" "$modules/${folder%@npm:*}/package.json"
 }
 
 want=
@@ -52,7 +52,7 @@ done
 # Install scripts would build things or ask for a git checkout; --force is for the
 # packages of other platforms. What is there stays: npm would prune it otherwise.
 # shellcheck disable=SC2086 # want is a list
-[ -z "$want" ] || npm install --force --ignore-scripts --no-audit --no-fund --silent --prefix "$dir" $want >"$dir/npm.log" 2>&1 ||
+[ -z "$want" ] || npm install --force --save-exact --ignore-scripts --no-audit --no-fund --silent --prefix "$dir" $want >"$dir/npm.log" 2>&1 ||
 	{ cat "$dir/npm.log" >&2; echo "npmtools.sh: npm does not install$want" >&2; exit 1; }
 for name in "$@"; do
 	for package in $(versions "$name"); do

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm # scripts/need.sh installs Debian 12 packages
+      image: golang:1.27-bookworm # scripts/need.sh installs Debian 12 packages
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined # the tests run debuggers
     steps:
       - uses: actions/checkout@v7
@@ -29,6 +29,9 @@ jobs:
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # `make needs` installs zstd too. A cache that was saved with zstd is not found without it (actions/cache#1169).
       - run: apt-get update && apt-get install --yes --no-install-recommends zstd
       - uses: actions/cache@v6

@@ -13,8 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -93,7 +92,7 @@ func (r *restore) fromFile(ctx context.Context) error {
 
 // createNode fills the data directory around the unpacked catalog.
 func (r *restore) createNode(ctx context.Context) error {
-	r.result.Node, r.result.ClusterID = catalog.NodeID(uuid.NewString()), lineage.NewID(r.info.ClusterID, r.info.Created)
+	r.result.Node, r.result.ClusterID = catalog.NodeID(uuid.NewV4().String()), lineage.NewID(r.info.ClusterID, r.info.Created)
 	r.result.From, r.result.Index, r.result.Created = r.info.ClusterID, r.info.AppliedIndex, r.info.Created
 	r.result.Blobs.Wanted = r.info.Blobs
 	fsm, err := r.openCatalog()

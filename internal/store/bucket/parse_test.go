@@ -7,7 +7,7 @@ import (
 
 // urls maps a URL to its canonical form, or to a word of its error.
 var urls = map[string]string{
-	" S3://symbols/a/b/\r\n":                                     "s3://symbols/a/b",
+	" S3://symbols/a/b/\r\n": "s3://symbols/a/b",
 	"s3://symbols/?style=path&endpoint=http%3A%2F%2F[::1]:9000/": "s3://symbols?endpoint=http://[::1]:9000&style=path",
 	"azure://acme.blob.core.windows.net/symbols":                 "azure://acme/symbols",
 

@@ -10,8 +10,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"symkeep/internal/catalog"
 )
@@ -46,7 +45,7 @@ func RestoredFrom(cluster, original catalog.ClusterID) (saved time.Time, ok bool
 // IsRecorded reports whether an ID comes from NewID. Older versions gave restored clusters a random ID.
 func IsRecorded(cluster catalog.ClusterID) bool {
 	id, err := uuid.Parse(string(cluster))
-	return err == nil && id.Version() == uuidVersion
+	return err == nil && id[6]>>4 == uuidVersion
 }
 
 func markOf(original catalog.ClusterID) [4]byte {

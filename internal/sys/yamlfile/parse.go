@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"symkeep/internal/sys/lazyre"
 )
@@ -49,19 +49,26 @@ func parseTwo(data []byte) (first, second *yaml.Node, err error) {
 	return first, second, err
 }
 
-var (
-	errorPrefix = lazyre.New(`^yaml: (line \d+: )?`)
-	aliasError  = lazyre.New(`unknown anchor|expected alphabetic or numeric character`)
-)
+var aliasError = lazyre.New(`unknown anchor|expected alphabetic or numeric character`)
 
-// syntaxError explains an error of the parser. That names no line, or the one at which the surrounding block begins. The mistake is in
-// the last line that is needed to cause the error.
+// describe returns what the parser complains about, and where the surrounding construct begins.
+func describe(err error) (problem string, context yaml.Mark) {
+	if loadErr, ok := errors.AsType[*yaml.LoadError](err); ok {
+		return loadErr.Message, loadErr.ContextMark
+	}
+	return fmt.Sprint(err), yaml.Mark{}
+}
+
+// syntaxError explains an error of the parser. That may notice a mistake much later, such as an open quote at the end of the file. The
+// mistake is in the last line that is needed to cause the error.
 func syntaxError(lines [][]byte, err error) error {
+	problem, context := describe(err)
 	at := sort.Search(len(lines)-1, func(i int) bool {
 		_, _, partErr := parseTwo(bytes.Join(lines[:i+1], nil))
-		return partErr != nil && partErr.Error() == err.Error()
+		partProblem, partContext := describe(partErr)
+		return partProblem == problem && partContext == context
 	})
-	line, problem := string(lines[at]), errorPrefix().ReplaceAllString(err.Error(), "")
+	line := string(lines[at])
 	advice := "check the indentation, and put values with special characters in quotes"
 	switch {
 	case strings.HasPrefix(strings.TrimLeft(line, " -"), "\t"):

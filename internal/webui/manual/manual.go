@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
 )
 
 // Home is the name of the page that lists all other pages.
@@ -88,7 +88,7 @@ func parseEntry(item ast.Node, source []byte) Entry {
 		if link, ok := n.(*ast.Link); ok {
 			title := plainText(link, source)
 			_, description, _ := strings.Cut(plainText(item, source), title+": ")
-			return Entry{Title: title, Page: string(link.Destination), Description: description}
+			return Entry{Title: title, Page: link.Destination.Value(source), Description: description}
 		}
 	}
 	return Entry{}

@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	tableast "github.com/yuin/goldmark/extension/ast"
-	"github.com/yuin/goldmark/text"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	tableast "github.com/yuin/goldmark/v2/extension/ast"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/text"
 
 	"symkeep/internal/sys/lazyre"
 )
@@ -49,12 +49,18 @@ var (
 // scrollable lets keyboard users scroll wide code blocks and tables.
 var scrollable = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="scroll" tabindex="0"><table>`, "</table>", "</table></div>")
 
-func newMarkdown() goldmark.Markdown {
-	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignNone))
-	return goldmark.New(goldmark.WithExtensions(tables))
+func parse(source []byte) ast.Node {
+	return parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
 }
 
-func parse(source []byte) ast.Node { return newMarkdown().Parser().Parse(text.NewReader(source)) }
+func newRenderer() html.Renderer {
+	tables := extension.NewTableHTMLRenderer(extension.WithTableCellAlignMethod(extension.TableCellAlignNone))
+	return html.New(html.WithExtensions(tables))
+}
+
+func setAttribute(n ast.Node, name, value string) {
+	n.SetAttribute(name, text.NewMultiLineValueFromString(value, text.IdentityDecoder))
+}
 
 // A pageBuilder collects the sections of a page, and adds the attributes that its HTML needs to the syntax tree.
 type pageBuilder struct {
@@ -72,21 +78,21 @@ func renderPage(name string, source []byte) (*Page, error) {
 		switch n := n.(type) {
 		case *ast.Heading:
 			b.addHeading(n)
-		case *ast.Paragraph, *ast.TextBlock:
+		case *ast.Paragraph:
 			b.current.blocks = append(b.current.blocks, plainText(n, source))
-		case *ast.FencedCodeBlock, *ast.CodeBlock:
-			b.addCode(string(n.Lines().Value(source)))
+		case *ast.CodeBlock:
+			b.addCode(n.Value.Str(source))
 		case *tableast.TableRow:
 			b.addRow(n)
 		case *ast.Link:
 			b.replaceOutsideLink(n)
 		}
 	}
-	var html strings.Builder
-	if err := newMarkdown().Renderer().Render(&html, source, document); err != nil {
+	var rendered strings.Builder
+	if err := newRenderer().Render(&rendered, source, document); err != nil {
 		return nil, err
 	}
-	b.page.HTML = template.HTML(scrollable.Replace(html.String())) // the renderer escapes text and omits raw HTML
+	b.page.HTML = template.HTML(scrollable.Replace(rendered.String())) // the renderer escapes text and omits raw HTML
 	return b.page, nil
 }
 
@@ -98,7 +104,7 @@ func (b *pageBuilder) addSection(n ast.Node, title string, level int) *section {
 	if earlier > 0 {
 		anchor += "-" + strconv.Itoa(earlier)
 	}
-	n.SetAttributeString("id", anchor)
+	setAttribute(n, "id", anchor)
 	s := &section{Heading: Heading{Text: title, Anchor: anchor, Level: level}, page: b.page}
 	b.page.sections = append(b.page.sections, s)
 	return s
@@ -126,9 +132,10 @@ func (b *pageBuilder) addCode(code string) {
 // section.
 func (b *pageBuilder) addRow(row *tableast.TableRow) {
 	var cells []string
-	header := row.Parent().FirstChild().FirstChild()
+	table := row.Parent().Parent()
+	header := table.FirstChild().FirstChild()
 	for cell := row.FirstChild(); cell != nil && header != nil; cell = cell.NextSibling() {
-		cell.SetAttributeString("data-title", plainText(header, b.source)) // phones show the column heading in each cell
+		setAttribute(cell, "data-title", plainText(header, b.source)) // phones show the column heading in each cell
 		cells = append(cells, plainText(cell, b.source))
 		header = header.NextSibling()
 	}
@@ -147,7 +154,7 @@ func (b *pageBuilder) addRow(row *tableast.TableRow) {
 
 // replaceOutsideLink turns a link into plain text if it points to a file outside the manual, which the server cannot show.
 func (b *pageBuilder) replaceOutsideLink(link *ast.Link) {
-	target := path.Join(path.Dir(b.page.Name), string(link.Destination))
+	target := path.Join(path.Dir(b.page.Name), link.Destination.Value(b.source))
 	target, outside := strings.CutPrefix(target, "../")
 	if !outside {
 		return
@@ -157,7 +164,7 @@ func (b *pageBuilder) replaceOutsideLink(link *ast.Link) {
 	if !strings.Contains(label, file) {
 		label += " (" + file + " in the release)"
 	}
-	link.Parent().ReplaceChild(link.Parent(), link, ast.NewString([]byte(label)))
+	link.Parent().ReplaceChild(link, ast.NewText(text.NewSingleLineValueFromString(label, text.IdentityDecoder)))
 }
 
 func descendants(n ast.Node) (all []ast.Node) {
@@ -170,13 +177,12 @@ func descendants(n ast.Node) (all []ast.Node) {
 func plainText(n ast.Node, source []byte) string {
 	var b strings.Builder
 	for _, d := range descendants(n) {
-		if t, ok := d.(*ast.Text); ok {
-			value := t.Value(source)
-			if !t.IsRaw() { // backslashes are literal in code
-				value = util.UnescapePunctuations(value)
-			}
-			b.Write(value)
-			if t.SoftLineBreak() {
+		switch d := d.(type) {
+		case *ast.CodeSpan:
+			b.WriteString(d.Value.Value(source))
+		case *ast.Text:
+			b.WriteString(d.Value.Value(source))
+			if d.SoftLineBreak() {
 				b.WriteByte(' ')
 			}
 		}

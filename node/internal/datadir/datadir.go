@@ -16,8 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/acl"
@@ -59,7 +58,7 @@ func Open(dir string) (*Identity, error) {
 		if _, err := os.Stat(filepath.Join(dir, "fsm.db")); err == nil {
 			return nil, fmt.Errorf("data directory %s: contains fsm.db, but no node-id: restore the node-id file, or empty the directory and join again", dir)
 		}
-		node = catalog.NodeID(uuid.NewString())
+		node = catalog.NodeID(uuid.NewV4().String())
 		err = writeLine(dir, nodeFile, string(node))
 	}
 	if err != nil {
@@ -128,7 +127,7 @@ func (id *Identity) SetCluster(c catalog.ClusterID) error {
 // BeginFounding returns the id of a new cluster, and records that this node founds it. If the process dies before
 // EndFounding, the next process finds this record with IsFounding, and completes the cluster.
 func (id *Identity) BeginFounding() (catalog.ClusterID, error) {
-	c := uuid.NewString()
+	c := uuid.NewV4().String()
 	return catalog.ClusterID(c), writeLine(id.dir, foundingFile, c)
 }
 

@@ -6,8 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"

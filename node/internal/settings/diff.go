@@ -3,7 +3,7 @@ package settings
 import (
 	"slices"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"symkeep/internal/api"
 )

@@ -28,7 +28,6 @@ import (
 // Programs below the folder of scripts/cachedir.sh.
 const (
 	weed    = "seaweedfs/bin/weed"
-	nodejs  = "nodejs/bin/node"
 	azurite = "npm/node_modules/azurite/dist/src/blob/main.js"
 )
 
@@ -67,7 +66,7 @@ func StartAzurite(dir string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(installed(nodejs), installed(azurite), "--blobHost", "127.0.0.1", "--blobPort", ports[0], "--disableTelemetry", "--silent")
+	cmd := exec.Command("node", installed(azurite), "--blobHost", "127.0.0.1", "--blobPort", ports[0], "--disableTelemetry", "--silent")
 	cmd.Env = []string{"AZURITE_ACCOUNTS=" + Account + ":" + AccountKey}
 	s := &Server{DirectEndpoint: "http://127.0.0.1:" + ports[0], EnableVersioning: func() error { return errors.ErrUnsupported }}
 	return s, s.run(cmd, dir, SAS("rwdl"), AzureURL, "/"+Account+"/"+Name+"?restype=container&"+SAS("wc"))

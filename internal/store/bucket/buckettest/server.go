@@ -112,7 +112,7 @@ func Double(t testing.TB) *Server {
 func SeaweedFS(t testing.TB) *Server { return startReal(t, StartSeaweedFS, weed) }
 
 // Azurite is StartAzurite for a test with the tag slow.
-func Azurite(t testing.TB) *Server { return startReal(t, StartAzurite, nodejs, azurite) }
+func Azurite(t testing.TB) *Server { return startReal(t, StartAzurite, azurite) }
 
 // EachReal runs a subtest with each real server.
 func EachReal(t *testing.T, test func(t *testing.T, s *Server)) {

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -99,9 +100,7 @@ func TestSourcesOfPackages(t *testing.T) {
 	rpm.rpm(t, "-debugsource", rpm.sources())
 	all := tar.binaries()
 	for _, files := range []map[string][]byte{tar.debugFiles(), tar.sources()} {
-		for path, b := range files {
-			all[path] = b
-		}
+		maps.Copy(all, files)
 	}
 	tar.tool(t, tar.layout(t, all), "bsdtar", "-cJf", filepath.Join(out, "hello-tar-1.0.pkg.tar.xz"), "usr")
 	code, r := push(t, c.nodes[0].url(), "hello", "--sources", out)

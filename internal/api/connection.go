@@ -129,8 +129,7 @@ func (errs serverErrors) Error() string {
 func (errs serverErrors) Unwrap() []error { return errs }
 
 func adviceOf(err error) string {
-	var u *unreachable
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*unreachable](err); ok {
 		return u.advice
 	}
 	return ""

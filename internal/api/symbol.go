@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -106,9 +107,7 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 	if err != nil {
 		return nil, err
 	}
-	for name, values := range header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, header)
 	used := c.addCredentials(req)
 	resp, err := c.do(req)
 	job, _ := ctx.Value(jobTokenKey{}).(JobToken)

@@ -249,8 +249,7 @@ func fromScript(r *http.Request) bool { return r.Header.Get(api.HeaderScript) !=
 
 // statusOf returns the HTTP status of an error.
 func statusOf(err error) int {
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e.Status
 	}
 	return http.StatusInternalServerError

@@ -113,8 +113,7 @@ func (k *keeper) one(ctx context.Context, b backupfile.Blob) error {
 		if size, err = k.bring(ctx, b); ctx.Err() != nil {
 			return ctx.Err()
 		}
-		var disk *fs.PathError
-		if errors.As(err, &disk) { // the next ones would not fit either
+		if _, ok := errors.AsType[*fs.PathError](err); ok { // the next ones would not fit either
 			return err
 		}
 	}

@@ -109,8 +109,7 @@ func fetchToken(req *http.Request, system, secret, field string) (string, error)
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(req)
 	if err != nil {
-		var request *url.Error
-		if errors.As(err, &request) {
+		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err // without the URL
 		}
 		return "", fmt.Errorf("cannot get this %s job's OIDC token from %s: %v: %w", system, req.URL.Host, err, catalog.ErrUnavailable)
@@ -141,8 +140,7 @@ func buildkiteToken(ctx context.Context, audience, ofJob string) (string, error)
 	out, err := cmd.Output()
 	if err != nil {
 		text := err.Error()
-		var exit *exec.ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			text += ": " + strings.TrimSpace(string(exit.Stderr[max(0, len(exit.Stderr)-300):]))
 		}
 		return "", fmt.Errorf("`buildkite-agent oidc request-token`: %s", text)

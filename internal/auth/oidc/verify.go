@@ -258,8 +258,7 @@ func (i *issuer) locateKeys(ctx context.Context) (string, error) {
 	}
 	ctx = oidc.ClientContext(ctx, i.site.client())
 	provider, err := oidc.NewProvider(ctx, i.name)
-	var other *oidc.IssuerMismatchError
-	if errors.As(err, &other) {
+	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
 		return "", fmt.Errorf("issuer %s: it identifies itself as %.200q; trust that URL instead: %w", i.name, other.Discovered, catalog.ErrInvalid)
 	}
 	if err != nil {
@@ -275,8 +274,7 @@ func (i *issuer) locateKeys(ctx context.Context) (string, error) {
 }
 
 func (i *issuer) unavailable(err error) error {
-	var request *url.Error
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
 	}
 	return fmt.Errorf("issuer %s: a node cannot fetch its signing keys: %v: %w", i.name, err, catalog.ErrUnavailable)

@@ -64,8 +64,7 @@ func (s *source) search(until time.Time, f func(r io.ReaderAt, size int64) error
 	if failure := file.failure.Load(); failure != nil { // it says nothing about the format
 		return nil, *failure
 	}
-	var bad *symfile.FormatError
-	if errors.As(err, &bad) {
+	if _, ok := errors.AsType[*symfile.FormatError](err); ok {
 		err = ErrNoForm
 	}
 	return c, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -98,9 +99,7 @@ func goCore(sp uint32, damage map[int][]uint64) []byte {
 		user - heap:   {0x106000, 0x107000, 0, 0, 0, 0, m, 0x106e00, 0x401234, user, 0, 0, 0x405678},
 		m - heap:      {system, 0, 0, 0, signal, 0, 0, user},
 	}
-	for at, values := range damage {
-		words[at] = values
-	}
+	maps.Copy(words, damage)
 	memory := slices.Concat(page(words), make([]byte, 0x2000), page(map[int][]uint64{0xef8: {user}}), bytes.Repeat(page(map[int][]uint64{0xf00: {user}}), 8))
 	return machineX64.core(machineX64.thread(7, 6, 0x401000, sp), piece{addr: heap, data: memory})
 }

@@ -158,8 +158,7 @@ func (v *Validator) validateClaimed(ctx context.Context, p catalog.Package, toke
 		log.Warn(v.whyClaimEnded(p.ID), "err", err)
 		return nil
 	}
-	var postponed *postponement
-	if errors.As(err, &postponed) {
+	if postponed, ok := errors.AsType[*postponement](err); ok {
 		log.Info("validation postponed", "err", err)
 		v.releaseClaim(ctx, log, raftfsm.ReleaseClaim{Package: p.ID, Token: token})
 		return postponed

@@ -24,7 +24,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.end.hung:
 	}
 	select {
-	case <-ended:
+	case <-ended: //nolint:errcheck // the hanging disk is the cause to report
 	case <-time.After(hangPatience):
 	}
 	<-n.end.set

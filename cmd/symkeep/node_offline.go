@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"symkeep/node"
@@ -38,10 +39,10 @@ func whileOffline(addr, reason string, work func() error) error {
 		}
 	}
 	server := &http.Server{Handler: http.HandlerFunc(handle), ReadTimeout: 10 * time.Second}
-	stopped := make(chan error, 1)
-	go func() { stopped <- server.Serve(ln) }()
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(ln) }) // the work continues without the health checks
 	err = work()
 	server.Close()
-	<-stopped
+	serving.Wait()
 	return err
 }

@@ -25,8 +25,7 @@ type Examiner struct {
 	runner Runner
 
 	mu     sync.Mutex
-	idle   *session    // nil if no child is waiting
-	expiry *time.Timer // closes idle
+	idle   *session // the child of the last job, which may have ended since; nil if there is none
 	closed bool
 }
 
@@ -62,14 +61,14 @@ func (e *Examiner) Fingerprint(ctx context.Context, file io.ReaderAt, size int64
 	return result.Fingerprint, err
 }
 
-// examine runs a job in the waiting child. If there is none, or it ends, which an earlier file may have caused, it starts another.
+// examine runs a job in the waiting child. It starts another if that has stopped waiting, or dies, which an earlier file may have caused.
 func (e *Examiner) examine(ctx context.Context, request requestLine, file io.ReaderAt, size int64) (examination, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeBase+time.Duration(size>>20)*timePerMiB)
 	defer cancel()
 	request.End = true
 	if s := e.takeIdle(); s != nil {
 		result, err := e.examineIn(ctx, s, request, file, size)
-		if !errors.Is(err, ErrDied) {
+		if !errors.Is(err, ErrDied) && !errors.Is(err, errNoResult) {
 			return result, err
 		}
 	}
@@ -101,10 +100,7 @@ func (e *Examiner) takeIdle() *session {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.idle
-	if s != nil {
-		e.expiry.Stop()
-		e.idle = nil
-	}
+	e.idle = nil
 	return s
 }
 
@@ -114,7 +110,6 @@ func (e *Examiner) keepIdle(s *session) {
 	needed := e.idle == nil && !e.closed
 	if needed {
 		e.idle = s
-		e.expiry = time.AfterFunc(examinerIdleTime, func() { e.takeIdle().close() })
 	}
 	e.mu.Unlock()
 	if !needed {
@@ -122,7 +117,7 @@ func (e *Examiner) keepIdle(s *session) {
 	}
 }
 
-// answerExaminations answers each job of an Examiner with a line, until the node ends the child.
+// answerExaminations answers each job of an Examiner with a line, until no job has come for examinerIdleTime.
 func answerExaminations(ctx context.Context, l requestLine, r request, a *answer) (lastAnswer, error) {
 	for {
 		var result examination
@@ -143,8 +138,19 @@ func answerExaminations(ctx context.Context, l requestLine, r request, a *answer
 		if err := errors.Join(a.write(answerLine{Examined: &result}), a.flush()); err != nil {
 			return lastAnswer{}, err
 		}
-		if l, err = r.next(); err != nil {
-			return lastAnswer{}, err
+		arrived := make(chan error, 1)
+		go func() {
+			var err error
+			l, err = r.next()
+			arrived <- err
+		}()
+		select {
+		case err := <-arrived:
+			if err != nil {
+				return lastAnswer{}, err
+			}
+		case <-time.After(examinerIdleTime):
+			return lastAnswer{}, nil
 		}
 	}
 }

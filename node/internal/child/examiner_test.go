@@ -60,6 +60,9 @@ func TestExaminer(t *testing.T) {
 		t.Errorf("a job that crashes the waiting child and a new one returns %v, want ErrDied", err)
 	}
 	searchBoth(4)
+
+	<-e.idle.ended // the child ends when it gets no more jobs
+	searchBoth(5)
 }
 
 // TestBlocksAreNotEncoded expects that the pipe carries no more than the blocks themselves.

@@ -95,7 +95,9 @@ func (d described) call(method, path, query string, body any, status int) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	req.Header.Set("Content-Type", "application/json")
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		d.t.Fatal(err)

@@ -22,7 +22,7 @@ modules=$dir/node_modules
 
 versions() {
 	case $1 in
-	minidump) echo "minidump@0.27.0" ;;
+	minidump) echo "minidump@0.26.0" ;; # 0.27 does not run on Debian 12, and lacks the files for macOS
 	breakpad) echo "breakpad@11.2.0" ;;
 	sentry) echo "@sentry/cli-linux-x64@3.8.3" ;;
 	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 sentry@0.50.0" ;;

@@ -90,6 +90,9 @@ func (r *functionReader) decode(i uint64) bool {
 		if call.value < 0 {
 			return false
 		}
+		if uint64(call.value) >= uint64(len(r.tree))/r.callLen {
+			return true
+		}
 		name, at := r.call(call.value)
 		return len(textAt(r.funcNames, name)) == 0 || at >= size || r.calls.at(at) >= call.value // a caller comes first in the tree
 	})

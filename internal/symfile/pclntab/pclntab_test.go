@@ -76,6 +76,8 @@ func TestFunctions(t *testing.T) {
 	circular, unrelocated := program(40), program(40)
 	circular[trees+8] = 8 // h calls g
 	clear(unrelocated[module : module+8])
+	withSize := program(43)
+	withSize[module+8*38] = 0x50 // typedesclen of Go 1.27, which points to nothing
 	for _, tt := range []struct {
 		name     string
 		data     []byte
@@ -84,6 +86,7 @@ func TestFunctions(t *testing.T) {
 	}{
 		{"inlined calls", program(40), nil, []string{calls}},
 		{"another version of moduledata", program(43), nil, []string{calls}},
+		{"a size before the pointer", withSize, nil, []string{calls}},
 		{"no pointer to the trees", program(30), nil, []string{lines}},
 		{"circular tree", circular, nil, []string{lines}},
 		{"pointer in a relocation", unrelocated, func(set func(addr, value uint64)) error { set(data+module, data); return nil }, []string{calls}},

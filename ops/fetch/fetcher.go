@@ -20,11 +20,11 @@ type fetcher struct {
 	sysroot  *dumps.Sysroot // nil without --sysroot
 
 	mu        sync.Mutex
-	downloads map[symid.Key]func() error // each runs once, because modules share files
+	downloads map[symid.Key]*sharedDownload // each runs once, because modules share files
 }
 
 func newFetcher(dir *folder, from *source, p *progress) *fetcher {
-	return &fetcher{folder: dir, source: from, progress: p, downloads: map[symid.Key]func() error{}}
+	return &fetcher{folder: dir, source: from, progress: p, downloads: map[symid.Key]*sharedDownload{}}
 }
 
 // A request names a file.
@@ -66,21 +66,31 @@ func (f *fetcher) get(ctx context.Context, r request) (symid.Key, error) {
 	return symid.Key{}, errors.Join(misses...)
 }
 
+// A sharedDownload has a channel instead of a sync.Once, because waiting for its mutex would stop the virtual time of the tests.
+type sharedDownload struct {
+	done chan struct{}
+	err  error
+}
+
 func (f *fetcher) downloadOnce(ctx context.Context, k symid.Key, checksum string) error {
 	id := k
 	if k.Kind == symid.KindBuildID {
 		id.Name = "" // only for display
 	}
 	f.mu.Lock()
-	download := f.downloads[id]
-	if download == nil {
-		at, _ := place(k)
-		t := target{route: route(k), at: at, checksum: checksum, isSource: k.Kind == symid.KindSource}
-		download = sync.OnceValue(func() error { return f.download(ctx, t) })
-		f.downloads[id] = download
+	shared, started := f.downloads[id]
+	if !started {
+		shared = &sharedDownload{done: make(chan struct{})}
+		f.downloads[id] = shared
 	}
 	f.mu.Unlock()
-	return download()
+	if !started {
+		at, _ := place(k)
+		shared.err = f.download(ctx, target{route: route(k), at: at, checksum: checksum, isSource: k.Kind == symid.KindSource})
+		close(shared.done)
+	}
+	<-shared.done
+	return shared.err
 }
 
 // route returns the lookup path of a key, not escaped.

@@ -125,13 +125,14 @@ func crashInVendorLibrary(u *adviceUser) {
 	core := dumpCore(u.T, app, "null")
 	u.push(0, "--product till --version 1 out")
 	page, isRed := u.crashPage(core)
-	if !isRed {
-		u.Errorf("without a waiver, the banner is not red:\n%s", page)
+	const onPage = "accept the gap on the page of its version"
+	if !isRed || !strings.Contains(page, onPage) {
+		u.Errorf("without a waiver, the banner is not red (%t) or the advice is missing:\n%s", isRed, page)
 	}
 	u.requestDebugFiles(core)
 
-	u.follow(page, "release accept")
-	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "release accept") {
+	u.follow(u.run(1, "find "+core), "release accept")
+	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, onPage) {
 		u.Errorf("with a waiver, the banner is red (%t) or the advice remains:\n%s", isRed, page)
 	}
 	if text := u.run(0, "symbolicate "+core); strings.Contains(text, "release accept") {

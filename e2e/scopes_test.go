@@ -121,7 +121,7 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 			all = append(all, scopeRequest{path: path})
 		}
 	}
-	get("/api/v1/openapi.json", "/api/v1/findings", "/api/v1/whoami", "/api/v1/packages", "/api/v1/packages?limit=1&platforms=true", "/api/v1/modules",
+	get("/api/v1/openapi.json", "/api/v1/findings", "/api/v1/whoami", "/api/v1/packages", "/api/v1/packages?limit=1&platforms=true&count=true", "/api/v1/modules",
 		"/api/v1/files?search=.so", "/api/v1/releases", "/api/v1/releases/failures", "/metadata?key=glob&value=*", "/ui/", "/ui/packages", "/ui/crashes")
 	for _, product := range []string{"app", "tool", "hidden", "HIDDEN"} {
 		get("/api/v1/packages?product="+product, "/api/v1/releases?product="+product, "/ui/releases?product="+product, "/api/v1/releases/accepted?product="+product)

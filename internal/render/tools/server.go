@@ -105,7 +105,7 @@ func (s Server) xcode() Guide {
 func (s Server) lldb() Guide {
 	return Guide{ID: "lldb", Program: "lldb on Linux", Where: "Enter the first line in lldb 19 or later, before you open the program. It requires an lldb that was built with curl, such as Debian's. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
 		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"},
-		Note:     "For a core dump from another machine, use `symkeep fetch` instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
+		Note:     "For a core dump from another machine, use `symkeep fetch core -o symbols` instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
 
 // lldbSource returns a command for lldb that downloads a source file, and maps its directory to the copy.

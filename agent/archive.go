@@ -80,6 +80,9 @@ type scanReader struct {
 	read atomic.Int64 // at most the size of the file
 }
 
+// Name implements extract.LocalFile.
+func (p *scanReader) Name() string { return p.f.Local }
+
 // ReadAt implements io.ReaderAt.
 func (p *scanReader) ReadAt(b []byte, offset int64) (int, error) {
 	n, err := p.r.ReadAt(b, offset)

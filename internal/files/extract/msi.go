@@ -23,6 +23,12 @@ func (d *Dir) MSICabinets() []string {
 	return d.msiCabinets
 }
 
+// A LocalFile is a reader for Expand that knows its path on this machine, like an *os.File. Only then are the cabinets beside an MSI found.
+type LocalFile interface {
+	io.ReaderAt
+	Name() string
+}
+
 // openSibling opens a file beside the MSI that r reads. Case doesn't matter, as on Windows.
 func (e *expansion) openSibling(r io.ReaderAt, msi, name string) (*os.File, error) {
 	key := symid.Fold(path.Join(path.Dir(msi), name))
@@ -30,7 +36,7 @@ func (e *expansion) openSibling(r io.ReaderAt, msi, name string) (*os.File, erro
 		e.postponed.used[cabinet] = true
 		return os.Open(cabinet.Local)
 	}
-	onDisk, ok := r.(*os.File)
+	onDisk, ok := r.(LocalFile)
 	if !ok || msi != e.root {
 		return nil, fs.ErrNotExist
 	}

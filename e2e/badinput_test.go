@@ -45,7 +45,7 @@ func TestUsage(t *testing.T) {
 		{"no path", push(), "PATH"},
 		{"missing path", push(filepath.Join(empty, "gone")), "no such file"},
 		{"empty folder", push(empty), empty},
-		{"no server", []string{"push", "--product", "p", "--version", "1", "x"}, "server"},
+		{"no server", []string{"push", "--product", "p", "--version", "1", makeSym(t, t.TempDir(), "app", 0).path}, "server"},
 		{"bad server", []string{"push", "--server", "ftp://x", "--product", "p", "--version", "1", "x"}, "ftp://x"},
 		{"no product", []string{"push", "--server", "http://127.0.0.1:1", "--version", "1", empty}, "product"},
 		{"bad label", push("--label", "x", "x"), "KEY=VALUE"},

@@ -268,7 +268,18 @@ func resumeRepair(u *adviceUser) {
 }
 
 func saveBackup(u *adviceUser) {
-	u.follow(u.adviceOf("backup"), "backup save", "FILE", "catalog.backup")
+	const option = "SYMKEEP_BACKUP_DIR"
+	if advice := u.adviceOf("backup"); !strings.Contains(advice, option) {
+		u.Fatalf("the advice does not name %s: %s", option, advice)
+	}
+	otherDisk, err := os.MkdirTemp("/dev/shm", "symkeep-backup-")
+	if err != nil {
+		u.Fatal(err)
+	}
+	u.node.t.Cleanup(func() { os.RemoveAll(otherDisk) })
+	u.node.stop()
+	u.node.env = append(u.node.env, option+"="+otherDisk)
+	u.node.start()
 	u.awaitPassing("backup")
 }
 

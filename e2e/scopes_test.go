@@ -114,6 +114,11 @@ func sourceRequests(dir string, i int) []scopeRequest {
 	}
 }
 
+// pagedList requests a list of several pages. Its total is missing for a limited token, because counting would take a search.
+const pagedList = "/api/v1/packages?limit=1&platforms=true"
+
+var listTotal = regexp.MustCompile(`,"total":\d+`)
+
 // scopeRequests returns requests for all programs, products and packages.
 func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 	get := func(paths ...string) {
@@ -121,7 +126,7 @@ func scopeRequests(dir string, packages []string) (all []scopeRequest) {
 			all = append(all, scopeRequest{path: path})
 		}
 	}
-	get("/api/v1/openapi.json", "/api/v1/findings", "/api/v1/whoami", "/api/v1/packages", "/api/v1/packages?limit=1&platforms=true&count=true", "/api/v1/modules",
+	get("/api/v1/openapi.json", "/api/v1/findings", "/api/v1/whoami", "/api/v1/packages", "/api/v1/modules", pagedList, pagedList+"&count=true",
 		"/api/v1/files?search=.so", "/api/v1/releases", "/api/v1/releases/failures", "/metadata?key=glob&value=*", "/ui/", "/ui/packages", "/ui/crashes")
 	for _, product := range []string{"app", "tool", "hidden", "HIDDEN"} {
 		get("/api/v1/packages?product="+product, "/api/v1/releases?product="+product, "/ui/releases?product="+product, "/api/v1/releases/accepted?product="+product)
@@ -208,6 +213,9 @@ func TestScopes(t *testing.T) {
 				token = twin
 			}
 			got, want := rename(q.answer(t, whole, limited)), scopeRequest{rename(q.path), rename(q.body)}.answer(t, part, token)
+			if q.path == pagedList {
+				want = listTotal.ReplaceAllString(want, "")
+			}
 			if got, want = ofOneCluster.ReplaceAllString(got, ""), ofOneCluster.ReplaceAllString(want, ""); got != want || strings.HasPrefix(got, "403") {
 				at := 0
 				for at < min(len(got), len(want)) && got[at] == want[at] {

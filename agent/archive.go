@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"symkeep/internal/files/container"
+	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/validate"
@@ -31,7 +32,8 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	}
 	progress := &scanReader{r: r, s: s, f: f}
 	defer progress.undo()
-	found, err := expand(ctx, progress, f.Size, f.Path, func(path string) bool {
+	in := extract.Input{ReaderAt: progress, Size: f.Size, Path: f.Path, Local: f.Local}
+	found, err := expand(ctx, in, func(path string) bool {
 		return s.exclude.HasMember(s.found[no], path)
 	})
 	switch {
@@ -79,9 +81,6 @@ type scanReader struct {
 	f    *File
 	read atomic.Int64 // at most the size of the file
 }
-
-// Name implements extract.LocalFile.
-func (p *scanReader) Name() string { return p.f.Local }
 
 // ReadAt implements io.ReaderAt.
 func (p *scanReader) ReadAt(b []byte, offset int64) (int, error) {

@@ -114,7 +114,7 @@ func expand(ctx context.Context, dir *extract.Dir, f *file, in io.ReaderAt) ([]*
 // membersOf unpacks an archive, and returns its useful members with paths below a prefix. The errors are those of extract.Dir.Expand.
 func membersOf(ctx context.Context, dir *extract.Dir, f *file, prefix string, in io.ReaderAt) ([]*file, error) {
 	dir.KeepBundlesClosed()
-	members, err := dir.Expand(ctx, in, f.size, prefix, nil)
+	members, err := dir.Expand(ctx, extract.Input{ReaderAt: in, Size: f.size, Path: prefix}, nil)
 	var files []*file
 	for _, m := range members {
 		if !m.Ignored {

@@ -39,7 +39,7 @@ func (s *Sysroot) readArchive(ctx context.Context, path string, size int64) erro
 		return err
 	}
 	defer file.Close()
-	members, err := s.extracted.Expand(ctx, file, size, filepath.Base(path), nil)
+	members, err := s.extracted.Expand(ctx, extract.Input{ReaderAt: file, Size: size, Path: filepath.Base(path)}, nil)
 	if errors.Is(err, validate.ErrNoSymbols) {
 		return fmt.Errorf("the archive %w", err)
 	}

@@ -40,14 +40,14 @@ func (d *Dir) WithBundled(ctx context.Context, f File) ([]File, error) {
 	if err != nil || !isBundle {
 		return []File{f}, err
 	}
-	members, err := d.ExpandBundle(ctx, file, f.Size, f.Path, nil)
+	members, err := d.ExpandBundle(ctx, Input{ReaderAt: file, Size: f.Size, Path: f.Path}, nil)
 	members = slices.DeleteFunc(members, func(m File) bool { return m.Ignored })
 	return append([]File{f}, members...), err
 }
 
 // ExpandBundle is Expand for a file that IsBundle has recognized. A bundle without symbol files is not an error.
-func (d *Dir) ExpandBundle(ctx context.Context, r io.ReaderAt, size int64, path string, skip func(path string) bool) ([]File, error) {
-	members, err := d.Expand(ctx, r, size, path, skip)
+func (d *Dir) ExpandBundle(ctx context.Context, in Input, skip func(path string) bool) ([]File, error) {
+	members, err := d.Expand(ctx, in, skip)
 	if errors.Is(err, validate.ErrNoSymbols) {
 		return nil, nil
 	}

@@ -28,7 +28,7 @@ func addEmbedded(t *testing.T, b string) (paths []string, contents [][]byte, err
 	t.Helper()
 	dir := extract.New(t.TempDir(), nil)
 	defer dir.Close()
-	files, err := dir.Expand(t.Context(), strings.NewReader(b), int64(len(b)), "a.zip", nil)
+	files, err := dir.Expand(t.Context(), inputOf(b, "a.zip"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

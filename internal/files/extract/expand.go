@@ -41,27 +41,35 @@ type File struct {
 	skipped bool // and kept only for the hard links that may follow
 }
 
-// Expand returns the members of the archive that r holds and path names, in its
-// order. Archives inside are expanded in their turn and stand for themselves only
+// An Input is an archive to expand.
+type Input struct {
+	io.ReaderAt
+	Size  int64
+	Path  string // the start of its members' paths
+	Local string // its path on this machine, which is only needed to find the cabinets beside an MSI
+}
+
+// Expand returns the members of an archive in their order.
+// Archives inside are expanded in their turn and stand for themselves only
 // if nothing came of them. Of two members with one path the later counts, as when
 // they are unpacked. Members for whose Path skip is true are left out and not looked
 // into, but a hard link to one is a member; a nil skip leaves out none.
 //
 // The error is validate.ErrNoSymbols if every member is ignored, beside them. An
 // error that container.Faulty recognises is the archive's fault; then there are no
-// files. Any other is one of r, of ctx or of the disk.
-func (d *Dir) Expand(ctx context.Context, r io.ReaderAt, size int64, path string, skip func(path string) bool) ([]File, error) {
-	e := &expansion{d: d, ctx: ctx, skip: skip, budget: container.NewBudget(d.limits, size), byPath: map[string]int{}, linked: map[string]Answered{}, ahead: map[string]bool{}}
+// files. Any other is one of in, of ctx or of the disk.
+func (d *Dir) Expand(ctx context.Context, in Input, skip func(path string) bool) ([]File, error) {
+	e := &expansion{d: d, ctx: ctx, skip: skip, budget: container.NewBudget(d.limits, in.Size), byPath: map[string]int{}, linked: map[string]Answered{}, ahead: map[string]bool{}}
 	e.survey = func() error {
-		s := &survey{e: e, budget: container.NewBudget(d.limits, size)}
-		if err := s.walk(r, size, path); err != nil {
+		s := &survey{e: e, budget: container.NewBudget(d.limits, in.Size)}
+		if err := s.walk(in.ReaderAt, in.Size, in.Path); err != nil {
 			return err
 		}
 		e.files = slices.Grow(e.files, max(s.members-len(e.files), 0)) // append would copy a long list many times
 		return nil
 	}
-	e.root, e.images = path, map[string]distro.Database{}
-	err := e.open(r, size, path)
+	e.root, e.images = in, map[string]distro.Database{}
+	err := e.open(in.ReaderAt, in.Size, in.Path)
 	if err == nil {
 		err = e.expandPostponed()
 	}
@@ -104,7 +112,7 @@ type expansion struct {
 	refusal error           // of survey; it refuses the outermost archive
 	ahead   map[string]bool // answers of skip that survey asked for
 
-	root      string // path of the outermost archive
+	root      Input // the outermost archive
 	postponed postponed
 	images    map[string]distro.Database // by the start of their members' paths
 }
@@ -140,7 +148,7 @@ func (e *expansion) open(r io.ReaderAt, size int64, path string) error {
 	walk := container.Walk
 	if e.d.shipped {
 		walk = container.WalkShipped
-		src.OpenSibling = func(name string) (*os.File, error) { return e.openSibling(r, path, name) }
+		src.OpenSibling = func(name string) (*os.File, error) { return e.openSibling(path, name) }
 	}
 	return walk(e.ctx, src, e.budget, func(m container.Member) error {
 		archive, path := path, path+"/"+m.Path

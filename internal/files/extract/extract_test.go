@@ -25,6 +25,10 @@ import (
 
 const sym = "MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 app\nFUNC 1000 10 0 main\n"
 
+func inputOf(archive, path string) extract.Input {
+	return extract.Input{ReaderAt: strings.NewReader(archive), Size: int64(len(archive)), Path: path}
+}
+
 // zipOf packs pairs of name and content.
 func zipOf(t *testing.T, pairs ...string) string {
 	t.Helper()
@@ -84,7 +88,7 @@ func expand(t *testing.T, b, path string) ([]extract.File, string, error) {
 			t.Errorf("Close left %v behind", left)
 		}
 	})
-	files, err := dir.Expand(t.Context(), strings.NewReader(b), int64(len(b)), path, nil)
+	files, err := dir.Expand(t.Context(), inputOf(b, path), nil)
 	return files, parent, err
 }
 
@@ -178,7 +182,7 @@ func TestSkip(t *testing.T) {
 		dir := extract.New(parent, nil)
 		defer dir.Close()
 		b, asked := tarOf(t, tt.members), map[string]bool{}
-		files, err := dir.Expand(t.Context(), strings.NewReader(b), int64(len(b)), "a.tar", func(path string) bool {
+		files, err := dir.Expand(t.Context(), inputOf(b, "a.tar"), func(path string) bool {
 			if asked[path] {
 				t.Errorf("%v: asked twice about %s", tt.members, path)
 			}
@@ -228,7 +232,7 @@ func TestRoom(t *testing.T) {
 		most = max(most, promised)
 		return func() { promised -= n }, nil
 	})
-	if _, err := dir.Expand(t.Context(), strings.NewReader(b), int64(len(b)), "a.zip", nil); err != nil {
+	if _, err := dir.Expand(t.Context(), inputOf(b, "a.zip"), nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := dir.Close(); err != nil || promised != 0 || most == 0 || most > 64<<20 {
@@ -290,7 +294,7 @@ func TestLongNames(t *testing.T) {
 		limits := container.DefaultLimits()
 		limits.Names = tt.names
 		extract.SetLimits(dir, limits)
-		_, err := dir.Expand(t.Context(), strings.NewReader(b), int64(len(b)), "a.zip", nil)
+		_, err := dir.Expand(t.Context(), inputOf(b, "a.zip"), nil)
 		var over *container.LimitError
 		if refused := errors.As(err, &over); refused == tt.want || !refused && err != nil {
 			t.Errorf("Expand with names of 120 kB, of which %d are accepted = %v", tt.names, err)
@@ -314,12 +318,12 @@ func TestExpandErrors(t *testing.T) {
 	full := errors.New("no room")
 	dir := extract.New(t.TempDir(), func(int64) (func(), error) { return nil, full })
 	defer dir.Close()
-	if _, err := dir.Expand(t.Context(), strings.NewReader(good), int64(len(good)), "a.zip", nil); !errors.Is(err, full) || container.Faulty(err) {
+	if _, err := dir.Expand(t.Context(), inputOf(good, "a.zip"), nil); !errors.Is(err, full) || container.Faulty(err) {
 		t.Errorf("Expand without room = %v, want the error of the room", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := extract.New(t.TempDir(), nil).Expand(ctx, strings.NewReader(good), int64(len(good)), "a.zip", nil); !errors.Is(err, context.Canceled) {
+	if _, err := extract.New(t.TempDir(), nil).Expand(ctx, inputOf(good, "a.zip"), nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("Expand with a cancelled context = %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package extract
 
 import (
 	"cmp"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -23,24 +22,17 @@ func (d *Dir) MSICabinets() []string {
 	return d.msiCabinets
 }
 
-// A LocalFile is a reader for Expand that knows its path on this machine, like an *os.File. Only then are the cabinets beside an MSI found.
-type LocalFile interface {
-	io.ReaderAt
-	Name() string
-}
-
-// openSibling opens a file beside the MSI that r reads. Case doesn't matter, as on Windows.
-func (e *expansion) openSibling(r io.ReaderAt, msi, name string) (*os.File, error) {
+// openSibling opens a file beside an MSI. Case doesn't matter, as on Windows.
+func (e *expansion) openSibling(msi, name string) (*os.File, error) {
 	key := symid.Fold(path.Join(path.Dir(msi), name))
 	if cabinet := e.postponed.byPath[key]; cabinet != nil {
 		e.postponed.used[cabinet] = true
 		return os.Open(cabinet.Local)
 	}
-	onDisk, ok := r.(LocalFile)
-	if !ok || msi != e.root {
+	if e.root.Local == "" || msi != e.root.Path {
 		return nil, fs.ErrNotExist
 	}
-	dir := filepath.Dir(onDisk.Name())
+	dir := filepath.Dir(e.root.Local)
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if strings.EqualFold(entry.Name(), name) {

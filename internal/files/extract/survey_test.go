@@ -37,7 +37,7 @@ func TestTooManyMembers(t *testing.T) {
 		extract.SetLimits(dir, limits)
 		extract.SetSurveyAfter(dir, surveyAfter)
 		asked := map[string]bool{}
-		files, err := dir.Expand(t.Context(), strings.NewReader(tt.archive), int64(len(tt.archive)), "all", func(path string) bool {
+		files, err := dir.Expand(t.Context(), inputOf(tt.archive, "all"), func(path string) bool {
 			skip := strings.HasSuffix(path, "excluded.tar")
 			if skip && asked[path] { // callers count the excluded members
 				t.Errorf("%s: asked twice whether to skip %s", name, path)

@@ -154,7 +154,7 @@ func expandFile(ctx context.Context, dir *extract.Dir, name, path string, size i
 // expand returns the files in an archive, and the PDBs that are embedded in them. If the archive is not valid, the error wraps
 // catalog.ErrInvalid.
 func expand(ctx context.Context, dir *extract.Dir, name string, archive *io.SectionReader) ([]extract.File, error) {
-	members, err := dir.Expand(ctx, archive, archive.Size(), name, nil)
+	members, err := dir.Expand(ctx, extract.Input{ReaderAt: archive, Size: archive.Size(), Path: name}, nil)
 	if err == nil {
 		members, err = dir.AddEmbedded(ctx, members, archive.Size())
 	}

@@ -1,6 +1,9 @@
 package numbering
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // FuzzRank checks that versions have an order, on which binary searches depend.
 func FuzzRank(f *testing.F) {
@@ -76,5 +79,27 @@ func TestTagsForVersions(t *testing.T) {
 		if got := IsTagFor(tt.tag, tt.version); got != tt.want {
 			t.Errorf("IsTagFor(%s, %s) = %t", tt.tag, tt.version, got)
 		}
+	}
+}
+
+// TestDebianOrder has the order of dpkg --compare-versions.
+func TestDebianOrder(t *testing.T) {
+	for _, text := range []string{
+		"1.0-1 1.0-1+b1 1.0-1+deb12u2 1.0-1+deb12u10 1.0-1+deb13u1 1.0-1.1 1.0-2",
+		"1.2-9 1.2+dfsg-1 1.2+dfsg-2 1.2+dfsg-2+deb12u1 1.2+dfsg-10 1.2.1-1",
+		"5.2+20150808-1.4 5.2+20150808-2 5.2+20160101-1",
+		"1.0+git9.abc1234-1 1.0+git10.0def567-1 1.0+git10.0def567-2",
+		"12.4 12.4+deb12u5 12.4+deb12u11 12.5",
+		"1.0~rc1-1 1.0~rc1+ds-1 1.0-1",
+	} {
+		versions := strings.Fields(text)
+		for i, later := range versions[1:] {
+			if Parse(versions[i]).Compare(Parse(later)) >= 0 {
+				t.Errorf("%s is not before %s", versions[i], later)
+			}
+		}
+	}
+	if Parse("1.2.3+build.7").Compare(Parse("1.2.3")) != 0 {
+		t.Error("the build metadata of a semantic version changes its order")
 	}
 }

@@ -4,9 +4,12 @@ package numbering
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	dpkg "pault.ag/go/debian/version"
 
 	"symkeep/internal/sys/lazyre"
 )
@@ -54,6 +57,10 @@ var (
 	suffixForm   = lazyre.New(`^[-._~ ]?([a-z]+)[-._ ]?\d*\b`)
 	describeForm = lazyre.New(`^-(\d+)-g[0-9a-f]{4,}\b`)
 
+	// The part after a plus is build metadata without an order, except in these versions of debs.
+	repackedForm = lazyre.New(`^([^+]*\+.*)-(\d{1,5}($|[.+~]|ubuntu|deb|build)[^-]*)$`) // 1.2+dfsg-1
+	updateForm   = lazyre.New(`\+(deb\d+u|b|nmu|esm|rp[it]|ubuntu)\d{1,3}$`)            // 1.2-1+deb12u3
+
 	// flavorWord includes a number only if it identifies a distribution. Other numbers, as in 1ubuntu3, count builds.
 	flavorWord = lazyre.New(`(el|fc|deb|debian|bpo|amzn|sles?)\d+|\d\d\.(04|10)\b|[a-z]{2,}`)
 	hexWord    = lazyre.New(`\bg?[0-9a-f]{6,}\b`)
@@ -73,8 +80,9 @@ type Rank struct {
 	Scheme    Scheme
 	Stage     Stage
 
-	suffix string // everything after the numbers
-	steps  []int  // the 2 of rc2
+	suffix string       // everything after the numbers
+	steps  []int        // the 2 of rc2
+	deb    dpkg.Version // the suffix of a deb's version that contains a plus
 }
 
 // Parse accepts any name. The result is Unordered if the name has no number.
@@ -104,6 +112,7 @@ func Parse(version string) Rank {
 	r.suffix = m[3] + version[len(m[0]):]
 	r.Flavor = flavorOf(r.suffix)
 	r.parseSuffix(m[3])
+	r.parseDebSuffix()
 	for _, word := range Words(m[1] + " " + m[3]) {
 		word = strings.TrimRightFunc(word, isDigit)
 		if s, known := stages[word]; known && s == Development {
@@ -153,6 +162,17 @@ func (r *Rank) parseSuffix(suffix string) {
 			break
 		}
 		r.steps = append(r.steps, NumbersIn(word)...)
+	}
+}
+
+// parseDebSuffix lets dpkg's rules order the versions of debs that differ only after a plus.
+func (r *Rank) parseDebSuffix() {
+	if m := repackedForm().FindStringSubmatch(r.suffix); m != nil {
+		r.steps = append(r.steps, math.MaxInt) // after all revisions of the original
+		r.deb = dpkg.Version{Version: m[1], Revision: m[2]}
+	} else if updateForm().MatchString(r.suffix) {
+		_, update, _ := strings.Cut(r.suffix, "+")
+		r.deb = dpkg.Version{Revision: update}
 	}
 }
 
@@ -206,7 +226,14 @@ func (r Rank) CompareNumbers(o Rank) int {
 
 // Compare orders all versions. Some different names are equal.
 func (r Rank) Compare(o Rank) int {
-	return cmp.Or(cmp.Compare(r.Scheme, o.Scheme), cmp.Compare(r.Epoch, o.Epoch), r.CompareNumbers(o), cmp.Compare(r.Stage, o.Stage), slices.Compare(r.steps, o.steps))
+	return cmp.Or(
+		cmp.Compare(r.Scheme, o.Scheme),
+		cmp.Compare(r.Epoch, o.Epoch),
+		r.CompareNumbers(o),
+		cmp.Compare(r.Stage, o.Stage),
+		slices.Compare(r.steps, o.steps),
+		cmp.Compare(dpkg.Compare(r.deb, o.deb), 0),
+	)
 }
 
 // SameSeries reports whether two versions have the same major and minor number. Build numbers and hashes form a single series.

@@ -195,6 +195,16 @@ func TestTexts(t *testing.T) {
 	}
 }
 
+func TestImportLabelsAreNoVariant(t *testing.T) {
+	w := newWorld(t)
+	w.push("pool", "1 good a source-package=a-1 imported-from=/old imported-files=1")
+	w.push("pool", "2 good a source-package=a-2 imported-from=/new imported-files=2")
+	r, err := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: "pool", Version: "2"})
+	if err != nil || len(r.Gaps)+len(r.Notes) != 0 {
+		t.Errorf("check = %v %v, %v, want no gap and no note", r.Gaps, r.Notes, err)
+	}
+}
+
 func TestShippedBuilds(t *testing.T) {
 	w := newWorld(t)
 	w.push("app", "1 good a-")

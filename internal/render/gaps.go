@@ -76,7 +76,7 @@ func portableNames(files []string) string {
 		names = append(names, strings.TrimRight(name, "-_0123456789"))
 	}
 	slices.Sort(names)
-	return strings.Join(slices.Compact(names), "/")
+	return strings.Join(names, "/")
 }
 
 // newGapEntry combines a non-empty group of gaps.

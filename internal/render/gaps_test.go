@@ -16,6 +16,8 @@ func TestGapEntries(t *testing.T) {
 	linux := gap(api.GapNoLines, "Linux", "libpay-2.so", "A.")
 	accepted := gap(api.GapNoLines, "Windows", "pay.dll", "A.")
 	accepted.Ignored, accepted.Accepted = true, "by nightly"
+	twoLibraries := gap(api.GapNoLines, "Android", "libpay-2.so", "A.")
+	twoLibraries.Files = append(twoLibraries.Files, "libpay-3.so")
 	const alone = "[Linux] [libpay-2.so] A. Push."
 	for _, tt := range []struct {
 		name          string
@@ -25,6 +27,7 @@ func TestGapEntries(t *testing.T) {
 		{"same text", linux, gap(api.GapNoLines, "Windows", "Pay.dll", "A."), []string{"[Linux Windows] [Pay.dll libpay-2.so] A. Push."}},
 		{"any wording", linux, gap(api.GapNoLines, "Windows", "pay.dll", "B."), []string{"[Linux Windows] [libpay-2.so pay.dll] Linux: A. Windows: B. Push."}},
 		{"other binary", linux, gap(api.GapNoLines, "Windows", "shop.dll", "A."), []string{alone, "[Windows] [shop.dll] A. Push."}},
+		{"a further binary", linux, twoLibraries, []string{alone, "[Android] [libpay-2.so libpay-3.so] A. Push."}},
 		{"other kind", linux, gap(api.GapFewerLines, "Windows", "pay.dll", "A."), []string{alone, "[Windows] [pay.dll] A. Push."}},
 		{"accepted", linux, accepted, []string{alone, "[Windows] [pay.dll] A. Push."}},
 		{"two builds on one platform", linux, gap(api.GapNoLines, "Linux", "libpay-2.so", "B."), []string{alone, "[Linux] [libpay-2.so] B. Push."}},

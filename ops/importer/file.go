@@ -36,6 +36,7 @@ type file struct {
 
 	superseded bool // a later transaction lists the same key, and may have replaced the content
 	foreign    bool // the content has another key than path, or none
+	lacksID    bool // it is a member of an archive, and has no key
 	unreadable bool // the importer could not open or unpack it
 }
 

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/pool"
+	"symkeep/internal/render"
 	"symkeep/internal/validate"
 )
 
@@ -115,12 +116,31 @@ func (s *share) importBuild(ctx context.Context, files []poolFile) error {
 		b.labels[catalog.LabelTransactionDate] = built.Format(time.DateTime)
 	}
 	b.labels[catalog.LabelFileCount] = strconv.Itoa(len(b.files))
-	if err := s.deliver(ctx, b); err != nil {
+	if onlyLackIDs(ctx, b.files) {
+		s.out.note(b, "", "skipped "+render.Count(len(b.files), "file")+" without a build ID, which no debugger can request")
+	} else if err := s.deliver(ctx, b); err != nil {
 		return err
 	}
 	s.out.finishedBuild(b)
 	s.memory.finish(poolMemory, originals)
 	return nil
+}
+
+// onlyLackIDs reports whether all files are intact but have no ID, as is usual for firmware. A package of them would fail in every run.
+func onlyLackIDs(ctx context.Context, files []*file) bool {
+	isOtherError := func(x catalog.Finding) bool {
+		return x.Severity == catalog.Error && x.Reason() != catalog.ReasonNothingServed
+	}
+	for _, f := range files {
+		if !f.lacksID || f.err != nil {
+			return false
+		}
+		found, err := findingsOf(ctx, f)
+		if err != nil || !validate.NotServed(found) || slices.ContainsFunc(found, isOtherError) {
+			return false
+		}
+	}
+	return len(files) > 0
 }
 
 // poolBatch returns an empty batch for the series of a deb or an rpm.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"symkeep/agent/agenttest"
 	"symkeep/internal/files/pool/pooltest"
+	"symkeep/internal/testenv/tooltest"
 	"symkeep/ops"
 )
 
@@ -83,6 +85,31 @@ func TestPoolRebuild(t *testing.T) {
 			t.Errorf("import = exit %d with %s, want 3 and 1 file left out", got.code, got.text)
 		}
 		wantVersions(t, c, "after the rebuild", "shop 1.0 1", "shop 1.0 1")
+	}
+}
+
+// TestPoolWithoutBuildIDs skips a build that no debugger could request, but still reports a corrupt one.
+func TestPoolWithoutBuildIDs(t *testing.T) {
+	firmware := filepath.Join(t.TempDir(), "firmware.elf")
+	gcc := exec.CommandContext(t.Context(), tooltest.Need(t, "gcc"), "-g", "-Wl,--build-id=none", "-xc", "-", "-o", firmware)
+	gcc.Stdin = strings.NewReader("int main(void) { return 0; }")
+	if out, err := gcc.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	content, err := os.ReadFile(firmware)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const control = "Package: firmware\nVersion: 1.0\nArchitecture: all"
+	c, s := agenttest.New(t, 1), newStore(t)
+	s.write("firmware.deb", pooltest.Deb(t, control, built, map[string][]byte{"usr/lib/firmware.elf": content}))
+	if got := mustRun(t, c, s.root); !strings.Contains(got.text, "build ID") || len(c.Packages()) != 0 {
+		t.Errorf("import says %s and makes %d packages, want only a note", got.text, len(c.Packages()))
+	}
+
+	s.write("firmware.deb", pooltest.Deb(t, control, built, map[string][]byte{"usr/lib/firmware.elf": content[:len(content)/2]}))
+	if got := run(t, c, s.root); got.code != ops.ExitVerdict || got.LeftOut != 1 {
+		t.Errorf("import of a truncated file = exit %d with %s, want 3 and 1 file left out", got.code, got.text)
 	}
 }
 

@@ -119,7 +119,10 @@ func membersOf(ctx context.Context, dir *extract.Dir, f *file, prefix string, in
 	for _, m := range members {
 		if !m.Ignored {
 			fromRoot := f.fromRoot + strings.TrimPrefix(m.Path, prefix)
-			files = append(files, &file{path: m.Path, fromRoot: fromRoot, local: m.Local, err: m.Archive, size: m.Size, changed: f.changed, digest: m.SHA256})
+			files = append(files, &file{
+				path: m.Path, fromRoot: fromRoot, local: m.Local, err: m.Archive, size: m.Size, changed: f.changed, digest: m.SHA256,
+				lacksID: len(m.Identity.Keys) == 0,
+			})
 		}
 	}
 	return files, err
@@ -141,12 +144,17 @@ func hasOtherKey(path string, id validate.Identity) bool {
 	return true
 }
 
-// isDamaged reports whether a file has an error that no policy allows. The push leaves it out, so it needs no key.
-func isDamaged(ctx context.Context, f *file) bool {
-	found, err := validate.Findings(ctx, validate.File{
+// findingsOf validates a file by itself.
+func findingsOf(ctx context.Context, f *file) ([]catalog.Finding, error) {
+	return validate.Findings(ctx, validate.File{
 		Path: f.path, Size: f.size, Explicit: true,
 		Open: func() (validate.ReaderAtCloser, error) { return os.Open(f.local) },
 	})
+}
+
+// isDamaged reports whether a file has an error that no policy allows. The push leaves it out, so it needs no key.
+func isDamaged(ctx context.Context, f *file) bool {
+	found, err := findingsOf(ctx, f)
 	allowed := tolerant().Allow
 	return err != nil || slices.ContainsFunc(found, func(x catalog.Finding) bool {
 		return x.Severity == catalog.Error && !slices.Contains(allowed, x.Code)

@@ -25,8 +25,10 @@ func addReason(f *catalog.Finding, reason catalog.Reason) {
 
 // makeInfo lowers the severity of a finding, and replaces its advice with the reason why no action is needed.
 func makeInfo(f *catalog.Finding, reason catalog.Reason) {
-	if f.Reason() == catalog.ReasonNothingServed {
-		f.RemoveClause(reasonClauses[catalog.ReasonNothingServed])
+	old := f.Reason()
+	saysTheSame := old == catalog.ReasonRuntime && reason == catalog.ReasonSystem
+	if old == catalog.ReasonNothingServed || saysTheSame {
+		f.RemoveClause(reasonClauses[old])
 	}
 	f.Severity, f.Policy, f.Message = catalog.Info, "", f.Parts("").Text
 	addReason(f, reason)

@@ -58,8 +58,8 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 			"commit and pr labels are detected automatically. You can override them with --branch, --tag and\n" +
 			"--label. In GitHub Actions and Azure Pipelines, findings also appear as annotations.\n\n" +
 			"If neither a flag nor the CI system provides a tag, the Git tag of HEAD is used, except for pull\n" +
-			"requests and the system product. By default, a tag that matches v* pins the package, which\n" +
-			"protects it from deletion. Pass --label tag= to push without a tag.\n\n" +
+			"requests and the system product. By default, every tag pins the package, which protects it\n" +
+			"from deletion. Pass --label tag= to push without a tag.\n\n" +
 			requireHelp + "\n\n" + excludeHelp + "\n\n" + sourcesHelp + "\n\n" + sourceIndexHelp,
 		Example: "  symkeep push --server https://symbols.example.org --product app --version 1.2.3 build/\n" +
 			"  symkeep push --product app --version 1.2.3 --require lines build/\n" +

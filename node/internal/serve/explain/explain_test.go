@@ -183,6 +183,10 @@ func TestFindNear(t *testing.T) {
 			t.Errorf("find %s: near = %+v, want %s %s first", pathTo(tt.key), got.Near, tt.relation, pathTo(tt.near))
 		}
 	}
+	mistyped := pathTo(symid.BuildIDKey(elf[:len(elf)-1]+"!", symid.Executable, ""))
+	if got := s.find(mistyped, ""); len(got.Near) != 0 {
+		t.Errorf("build id with another last byte: near = %+v, want nothing", got.Near)
+	}
 	if got := s.find("buildid/ffff/debuginfo", "/usr/bin/prog"); len(got.Near) != 1 || got.Near[0].Relation != api.OtherID {
 		t.Errorf("build id with a name: near = %+v, want the other build of prog", got.Near)
 	}

@@ -3,6 +3,7 @@ package explain
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 	"time"
 
 	"symkeep/internal/api"
@@ -167,12 +168,25 @@ func (s *similarKeys) addSameBuildID(k symid.Key) error {
 		id := symid.BuildID(k.ID).DebugID(binary.LittleEndian)
 		guid = id.GUID[:]
 		if len(k.ID) >= 16 {
-			if err := s.addByIDPrefix(api.OtherForm, symid.KindBuildID, k.ID[:16]); err != nil {
+			if err := s.addOtherLengths(k.ID); err != nil {
 				return err
 			}
 		}
 	}
 	return s.addByIDPrefix(api.OtherForm, symid.KindBreakpad, string(guid))
+}
+
+// addOtherLengths adds the build ids that agree with one of at least 16 bytes for as long as both last, apart from padding.
+func (s *similarKeys) addOtherLengths(id string) error {
+	keys, err := s.f.keysWithID(symid.KindBuildID, id[:16])
+	id = strings.TrimRight(id, "\x00")
+	for i := 0; err == nil && i < len(keys); i++ {
+		other := strings.TrimRight(keys[i].ID, "\x00")
+		if strings.HasPrefix(id, other) || strings.HasPrefix(other, id) {
+			err = s.add(api.OtherForm, keys[i])
+		}
+	}
+	return err
 }
 
 // addSameGUID adds keys with the same GUID: with another name, another age or in another format. The debug id of an ELF file

@@ -116,6 +116,9 @@ func (o admin) interruptUpload() {
 	o.do("the login has ended", upload, shows("#failure", "Your login has ended"))
 	o.logInAgain()
 	o.do("upload again", upload, shows("#verdict", "Good."))
+	if open := o.run("package", "list", "--product", "late", "--state", "open"); strings.Contains(open, "late") {
+		o.Errorf("the upload of the changed file has left a package:\n%s", open)
+	}
 }
 
 // awaitVerdict types on the page of an open package while its push finishes.

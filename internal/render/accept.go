@@ -15,11 +15,16 @@ const (
 
 // AcceptCommand returns the command that accepts the gaps of files in all versions of a product.
 func AcceptCommand(product string, files ...string) string {
+	return acceptCommand + AcceptArguments(product, files...)
+}
+
+// AcceptArguments returns the quoted arguments of AcceptCommand.
+func AcceptArguments(product string, files ...string) string {
 	args := append([]string{product}, files...)
 	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
 		args = append([]string{"--"}, args...)
 	}
-	return acceptCommand + CommandLine(args...)
+	return CommandLine(args...)
 }
 
 // FillAcceptCommand puts a product and a file into the `release accept` command in a finding's advice, if it has one.

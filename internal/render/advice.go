@@ -52,6 +52,9 @@ var (
 	AdviceIgnore       = newAdvice("use `--ignore %s`", "enter `${1}` in the Ignore field below")
 	AdviceListProducts = newAdvice("run `symkeep package list` to see the products", "the Releases tab lists the products")
 	AdviceAcceptBinary = newAdvice("for a third-party binary, run `symkeep release accept %s`", "for a third-party binary, accept the gap on the page of its version")
+
+	AdviceAcceptEverywhere = newAdvice("To accept every gap in these files in all versions, run `symkeep release accept %s`",
+		"To accept every gap in these files in all versions, enter their names and click Accept matching gaps below")
 )
 
 // Advice about crashes.

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 )
 
 // These tests make the mistakes of visitors, and open pages at a bad time.
@@ -61,7 +62,7 @@ func TestReversedPeriod(t *testing.T) {
 	f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
 	f.answers["GET /api/v1/missing"] = api.MissingSymbols{}
 	for _, page := range []string{packagesPath, missingPath} {
-		wantPage(t, f.visit("GET", page+"?since=2026-02-01&until=2026-01-31"), 400, "From date is after", `value="2026-02-01"`)
+		wantPage(t, f.visit("GET", page+"?since=2026-02-01&until=2026-01-31"), 400, "From date is after", `value="2026-02-01"`, "!None. Ignore files")
 		wantPage(t, f.visit("GET", page+"?since=2026-02-01&until=2026-02-01"), 200)
 	}
 }
@@ -99,4 +100,16 @@ func TestAcceptanceKeepsCaseOfPattern(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{}
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "app", Version: "1"}
 	wantPage(t, f.submit(releasesPath+"/accept", "product=app&version=1&pattern=zlib"), 200, "zlib matches 0 gaps")
+}
+
+// TestAcceptWithoutComparison accepts a gap that the default check reports as a regression, which that acceptance does not cover.
+func TestAcceptWithoutComparison(t *testing.T) {
+	gaps := []api.ReleaseGap{{Kind: api.GapNoLines, Platform: "Linux x64", Files: []string{"shop"}, Paths: []string{"bin/shop"}, Text: "No debug file."}}
+	f := wellAPI()
+	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Gaps: gaps}
+	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{}
+	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{Reach: render.AdviceAcceptEverywhere.Text("shop 'Linux x64/shop'") + "."}
+	form := "product=shop&version=2&gaps=" + checksum(gaps)
+	wantPage(t, f.submit(releasesPath+"/accept", form), 200, "click Accept matching gaps below", "!`", "!default comparison")
+	wantPage(t, f.submit(releasesPath+"/accept", form+"&previous=none"), 200, "notice warn", "default comparison", `value="none"`)
 }

@@ -74,6 +74,11 @@ func (v packageView) CanDownload() bool {
 // HasOwnPin reports whether the package has to be unpinned before it can be deleted.
 func (v packageView) HasOwnPin() bool { return v.Protection != nil && v.Protection.OwnPin }
 
+// PinChecksum identifies the pin that the page shows.
+func (v packageView) PinChecksum() string { return pinChecksum(v.Pin) }
+
+func pinChecksum(pin string) string { return checksum([]string{pin}) }
+
 // packagePath returns the address of the page of a package.
 func packagePath(id catalog.PackageID) string { return packagesPath + "/" + url.PathEscape(string(id)) }
 
@@ -199,6 +204,13 @@ func onPackage(r request, text string) (catalog.PackageID, outcome) {
 
 func (u *UI) deletePackage(r request) (outcome, error) {
 	id, o := onPackage(r, "Deleted the package.")
+	current, err := u.api.Package(r.Context(), id, 0)
+	if err != nil {
+		return o, err
+	}
+	if current.State == catalog.StateTrashed {
+		return o, badInput("Someone has already deleted this package.")
+	}
 	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{id}})
 	if err != nil {
 		return o, err
@@ -242,9 +254,16 @@ func (u *UI) acceptAndRetry(r request) (outcome, error) {
 	return o, u.api.Retry(r.Context(), id)
 }
 
-// pinPackage pins or unpins a package.
+// pinPackage pins or unpins a package, unless its pin has changed since the page was loaded.
 func (u *UI) pinPackage(r request) (outcome, error) {
 	id, o := onPackage(r, "Pinned the package.")
+	current, err := u.api.PackageDetails(r.Context(), id)
+	if err != nil {
+		return o, err
+	}
+	if shown := r.param("shown"); shown != "" && shown != pinChecksum(current.Pin) {
+		return o, badInput("Nothing was changed, because the package's pin has changed since the page was loaded. Review it and try again.")
+	}
 	if r.FormValue("pin") == "" {
 		o.Text = "Unpinned the package."
 		return o, u.api.Unpin(r.Context(), id)

@@ -55,11 +55,14 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	check := releaseRequest(r)
 	o := outcome{Next: releasePath(check.Product, check.Version)}
 	if check.Previous != "" || check.Ignore != nil {
-		o.Back = o.Next + "&" + url.Values{"previous": {check.Previous}, "ignore": {r.param("ignore")}}.Encode()
+		o.Next += "&" + url.Values{"previous": {check.Previous}, "ignore": {r.param("ignore")}}.Encode()
 	}
 	q := api.AcceptRequest{Product: check.Product, Reason: r.param("reason")}
 	if sum := r.param("gaps"); sum == "" {
 		q.Patterns = []string{r.param("pattern")}
+		if err := u.checkNewPattern(r, q.Product, q.Patterns[0]); err != nil {
+			return o, err
+		}
 	} else {
 		checked, err := u.api.CheckRelease(r.Context(), check)
 		if err != nil {
@@ -76,7 +79,10 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	stored, err := u.api.AcceptGaps(r.Context(), q)
 	o.Text = "Saved " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
 	if stored.Reach != "" {
-		o.Text += " " + stored.Reach
+		o.Text += " " + render.ForPage(stored.Reach)
+	}
+	if err == nil && check.Previous != "" && q.Gaps != nil && u.defaultCheckReports(r, q) {
+		o.Warnings = append(o.Warnings, "The default comparison still reports a gap in these files. Clear “Compare with”, and accept it there too.")
 	}
 	for _, m := range stored.Matches {
 		if m.Gaps == 0 {
@@ -86,6 +92,37 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		}
 	}
 	return o, err
+}
+
+// checkNewPattern returns an error if a pattern is already accepted, because accepting it again would replace its reason.
+func (u *UI) checkNewPattern(r request, product, pattern string) error {
+	accepted, err := u.api.Acceptances(r.Context(), product)
+	if err != nil {
+		return err
+	}
+	key := catalog.Acceptance{Pattern: pattern}.Key()
+	if slices.ContainsFunc(accepted.Acceptances, func(a catalog.Acceptance) bool { return a.Key() == key }) {
+		return badInput("This pattern is already accepted. To change its reason, withdraw it first.")
+	}
+	return nil
+}
+
+// defaultCheckReports reports whether the check without options still has a gap that was just accepted. An acceptance depends on the
+// version that the gap was compared with.
+func (u *UI) defaultCheckReports(r request, accepted api.AcceptRequest) bool {
+	checked, err := u.api.CheckRelease(r.Context(), api.ReleaseRequest{Product: accepted.Product, Version: accepted.Version, NoFetch: true})
+	if err != nil {
+		return false
+	}
+	for _, was := range accepted.Gaps {
+		for _, g := range checked.Gaps {
+			sharesFile := slices.ContainsFunc(g.Paths, func(path string) bool { return slices.Contains(was.Paths, path) })
+			if g.Kind == was.Kind && g.Platform == was.Platform && sharesFile && !g.Ignored {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // withdrawAcceptance removes the acceptances that one acceptanceView represents.

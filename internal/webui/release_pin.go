@@ -60,8 +60,9 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 		return o, badInput("Nothing was pinned, because this node's package list may be out of date: %s. Try again.", checked.Behind)
 	case len(checked.Pinned)+len(checked.Unpinned) == 0:
 		return o, badInput("Nothing was pinned, because this version has no good package.")
+	case checked.PinnedRelease && u.takenOut(r, checked) == nil: // pinning it again would replace the reason
+		return o, badInput("Nothing was changed, because someone has already pinned this version.")
 	}
-	wasWhole := checked.PinnedRelease && u.takenOut(r, checked) == nil
 	pinned, err := u.api.PinRelease(r.Context(), api.PinReleaseRequest{Product: q.Product, Version: q.Version, Reason: r.param("reason")})
 	if err != nil {
 		return o, err
@@ -74,13 +75,9 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 		return o, badInput("The good packages are pinned, but package %s is not, because it has no verdict yet. Pin the version again once it has one.", packages[i].ID)
 	}
 	newlyPinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return p.Pin == "" || !slices.Contains(checked.Unpinned, p.ID) })
-	switch {
-	case len(newlyPinned) > 0:
+	o.Text = "Pinned the release."
+	if len(newlyPinned) > 0 {
 		o.Text = "Pinned " + render.Count(len(newlyPinned), "package") + "."
-	case wasWhole:
-		o.Text = "This version was already pinned."
-	default:
-		o.Text = "Pinned the release."
 	}
 	o.Warnings = pinned.Warnings
 	return o, nil

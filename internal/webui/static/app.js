@@ -24,7 +24,7 @@ document.addEventListener("click", async (event) => {
     getSelection().selectAllChildren(source);
     if (!document.execCommand("copy")) return;
   }
-  const label = button.textContent;
+  const label = button.dataset.label ??= button.textContent; // a second click finds "Copied"
   button.textContent = "Copied";
   setTimeout(() => { button.textContent = label; }, 1500);
 });

@@ -99,9 +99,11 @@ async function upload(chosen) {
     try {
       added = await send(`/${id}/archives/${encodeURIComponent(name)}`, tar(files));
     } catch (error) {
-      if (error.status === 400) await discard(id);
-      if (error instanceof NoResponse) await call("POST", "", open); // a node that refuses uploads says why
-      throw error;
+      const cause = await explainLostUpload(error, chosen);
+      const fileHasChanged = cause !== error;
+      if (error.status === 400 || fileHasChanged) await discard(id);
+      if (cause instanceof NoResponse) await call("POST", "", open); // a node that refuses uploads says why
+      throw cause;
     }
     if (added.files === 0) {
       await discard(id);
@@ -139,8 +141,7 @@ form.addEventListener("submit", async (event) => {
     await upload(files);
   } catch (error) {
     step.textContent = "";
-    const cause = await explainLostUpload(error, files);
-    showFailure(cause, cause instanceof NoResponse ? "The next attempt continues the same package." : "");
+    showFailure(error, error instanceof NoResponse ? "The next attempt continues the same package." : "");
   }
   sending.hidden = true;
   button.disabled = false;

@@ -98,7 +98,7 @@ func describeReach(q api.AcceptRequest, list []catalog.Acceptance) string {
 	if patterns = slices.Compact(patterns); len(patterns) > render.MaxAcceptedFiles {
 		return reach
 	}
-	return reach + " To accept every gap in these files in all versions, run `" + render.AcceptCommand(q.Product, patterns...) + "`."
+	return reach + " " + render.AdviceAcceptEverywhere.Text(render.AcceptArguments(q.Product, patterns...)) + "."
 }
 
 // descends reports whether a version is the accepting one or one of its descendants.

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -61,7 +62,11 @@ func runTests(m *testing.M) (code int, err error) {
 		return 0, err
 	}
 	built[binVariant] = bin
-	return m.Run(), nil
+	code = m.Run()
+	if _, err := os.Stat(filepath.Join(buildDir, "login.json")); err == nil {
+		return code, errors.New("a test has saved a login that all other tests use: give it its own SYMKEEP_CONFIG_DIR")
+	}
+	return code, nil
 }
 
 // ownVariant has the race detector if the test program has it.

@@ -54,6 +54,7 @@ func TestPageCommands(t *testing.T) {
 		values[input], values["symbols"] = values["FILE"], t.TempDir()
 	}
 	special := strings.NewReplacer("save FILE", "save BACKUP", "bucket set URL", "bucket set --help")
+	ownLogin := "SYMKEEP_CONFIG_DIR=" + t.TempDir() // one of the commands is `symkeep login`
 	for _, line := range slices.Compact(commands) {
 		args := strings.Fields(special.Replace(line))
 		for i, arg := range args {
@@ -64,7 +65,7 @@ func TestPageCommands(t *testing.T) {
 		if !slices.Contains(args, "--server") {
 			args = append(args, "--server", n.url())
 		}
-		r := symkeep(t, append(args, "--token-file", token)...)
+		r := command(t, "env", slices.Concat([]string{ownLogin, bin}, args, []string{"--token-file", token})...)
 		onlyPlan := r.code == 2 && strings.Contains(r.stderr, "--yes")
 		if r.code != 0 && !onlyPlan {
 			t.Errorf("symkeep %s = exit %d: %s", line, r.code, r.stderr)

@@ -15,7 +15,7 @@ func (s *scanner) addEmbedded(ctx context.Context) error {
 	for _, f := range s.files {
 		known.Note(f.Identity)
 	}
-	var files []File
+	files := make([]File, 0, len(s.files)) // append would copy a long list many times
 	for _, f := range s.files {
 		files = append(files, f)
 		if f.Ignored || !f.Identity.Embedded {

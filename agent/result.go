@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -42,6 +43,7 @@ func (p *push) localResult() api.Result {
 }
 
 func (p *push) fillResult(r *api.Result, byNo map[int]catalog.File) {
+	r.Files = slices.Grow(r.Files, len(p.all)) // append would copy a long list many times
 	counted := map[catalog.Digest]bool{}
 	for no, f := range p.files {
 		out := resultFile(*f)

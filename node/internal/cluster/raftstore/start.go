@@ -63,7 +63,7 @@ func canReplay(applied, snapshot, last uint64) (bool, error) {
 // isSnapshotOf reports whether a snapshot has exactly this state of the catalog, according to its header. Then the node does
 // not have to restore it.
 func isSnapshotOf(dir, id string, state raftfsm.Info) bool {
-	f, err := durable.Open(filepath.Join(dir, "snapshots", id, "state.bin")) // SnapshotStore.Open would read the whole file
+	f, err := durable.Open(filepath.Join(dir, snapshotsDir, id, stateFile)) // SnapshotStore.Open would read the whole file
 	if err != nil {
 		return false
 	}

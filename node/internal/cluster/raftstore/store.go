@@ -45,9 +45,7 @@ func Open(dir string, log *slog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("raft log %s: %w", dir, err)
 	}
-	if err := removeUnfinished(filepath.Join(dir, "snapshots")); err != nil {
-		log.Warn("cannot delete unfinished snapshots", "err", err)
-	}
+	removeUnfinished(filepath.Join(dir, snapshotsDir), nil, log)
 	s, err := newStore(dir, entries, log)
 	if err != nil {
 		return nil, errors.Join(err, entries.Close())
@@ -101,18 +99,8 @@ func (s *Store) Close() error {
 const logFile = "raft.db"
 
 func newStore(dir string, entries *raftboltdb.BoltStore, log *slog.Logger) (*Store, error) {
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, Logger(log))
+	snaps, err := newSnapshotStore(dir, log)
 	return &Store{BoltStore: entries, Snapshots: snaps, dir: dir}, err
-}
-
-// removeUnfinished removes snapshots that are incomplete because a process died. Raft ignores them, and each is as large as
-// the catalog. The caller has opened the log, so no other process is writing a snapshot.
-func removeUnfinished(snapshots string) error {
-	unfinished, err := filepath.Glob(filepath.Join(snapshots, "*.tmp"))
-	for _, path := range unfinished {
-		err = errors.Join(err, os.RemoveAll(path))
-	}
-	return err
 }
 
 // ReadEntry reads the entry at an index. The error wraps raft.ErrLogNotFound if there is none, and ErrDamaged if the entry

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -35,7 +36,7 @@ func build(ctx context.Context, cfg config, directory faultyBucket, t *tally) (r
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	scale := max(1, int64(cfg.duration/(5*time.Minute)))
+	scale := max(1, int64(math.Ceil(cfg.duration.Minutes()/3))) // a snapshot grows by about 7 MB a minute, and a node needs room for three
 	rc := rig.Config{
 		Dir: filepath.Join(cfg.dir, "hosts"), Hosts: total, Bin: bin, Seed: cfg.seed, Disks: map[int]rig.Disk{}, Env: []string{raceLog(cfg.dir).Env()},
 		Flags: []string{"--cache-bytes", "8388608", "--replicas", fmt.Sprint(replicas), "--bucket-credentials-file", bucketCredentials(cfg.dir)},

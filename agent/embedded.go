@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 
 	"symkeep/internal/files/extract"
 )
@@ -11,6 +12,9 @@ import (
 // addEmbedded puts the portable PDBs that managed images carry behind those, as files
 // of their own, unless a file of the scan answers the same key.
 func (s *scanner) addEmbedded(ctx context.Context) error {
+	if !slices.ContainsFunc(s.files, func(f File) bool { return f.Identity.Embedded }) {
+		return nil
+	}
 	known := extract.Answered{}
 	for _, f := range s.files {
 		known.Note(f.Identity)

@@ -179,14 +179,14 @@ func (s *similarKeys) addSameBuildID(k symid.Key) error {
 // addOtherLengths adds the build ids that agree with one of at least 16 bytes for as long as both last, apart from padding.
 func (s *similarKeys) addOtherLengths(id string) error {
 	keys, err := s.f.keysWithID(symid.KindBuildID, id[:16])
-	id = strings.TrimRight(id, "\x00")
-	for i := 0; err == nil && i < len(keys); i++ {
-		other := strings.TrimRight(keys[i].ID, "\x00")
-		if strings.HasPrefix(id, other) || strings.HasPrefix(other, id) {
-			err = s.add(api.OtherForm, keys[i])
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	id = strings.TrimRight(id, "\x00")
+	return s.addAll(api.OtherForm, slices.DeleteFunc(keys, func(k symid.Key) bool {
+		other := strings.TrimRight(k.ID, "\x00")
+		return !strings.HasPrefix(id, other) && !strings.HasPrefix(other, id)
+	}))
 }
 
 // addSameGUID adds keys with the same GUID: with another name, another age or in another format. The debug id of an ELF file
@@ -239,10 +239,19 @@ func relation(k, other symid.Key) api.Relation {
 // addByIDPrefix adds the keys of a kind whose id begins with prefix.
 func (s *similarKeys) addByIDPrefix(r api.Relation, kind symid.Kind, prefix string) error {
 	keys, err := s.f.keysWithID(kind, prefix)
-	for i := 0; err == nil && i < len(keys); i++ {
-		err = s.add(r, keys[i])
+	if err != nil {
+		return err
 	}
-	return err
+	return s.addAll(r, keys)
+}
+
+func (s *similarKeys) addAll(r api.Relation, keys []symid.Key) error {
+	for _, k := range keys {
+		if err := s.add(r, k); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addSameName adds the newest keys with the same name and another id, first those of the requested kinds.

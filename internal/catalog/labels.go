@@ -78,6 +78,15 @@ func (p Package) JobLabels() map[string]string {
 	return labels
 }
 
+// VariantLabels returns JobLabels without those in which an import records where the files came from.
+func (p Package) VariantLabels() map[string]string {
+	labels := p.JobLabels()
+	for _, name := range []string{LabelFolder, LabelSourcePackage, LabelFileCount} {
+		delete(labels, name)
+	}
+	return labels
+}
+
 // MayBeSameJob reports whether no label has different values in two results of JobLabels.
 func MayBeSameJob(a, b map[string]string) bool {
 	for name, value := range a {

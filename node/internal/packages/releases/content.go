@@ -69,10 +69,7 @@ func hasCode(f catalog.File, codes ...string) bool {
 func isError(f catalog.Finding) bool { return f.Severity == catalog.Error }
 
 func newContent(p catalog.Package, files []catalog.File) *content {
-	c := &content{Package: p, variant: p.JobLabels()}
-	for _, bookkeeping := range []string{catalog.LabelFolder, catalog.LabelSourcePackage, catalog.LabelFileCount} {
-		delete(c.variant, bookkeeping)
-	}
+	c := &content{Package: p, variant: p.VariantLabels()}
 	c.with = variantText(c.variant)
 	if p.Origin != nil && p.Origin.JobName != "" {
 		c.job, c.run = p.Origin.JobName, p.Origin.Run

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -30,7 +31,12 @@ func TestPushOnly(t *testing.T) {
 	if got, want := as(ci, 0, check...).stdout, as(admin, 0, check...).stdout; got != want {
 		t.Errorf("release check = %s, but an operator gets %s", got, want)
 	}
-	for _, action := range []string{"/delete", "/pin"} { // without a form, the second one unpins
+	page := scopeRequest{path: "/ui/packages/" + id}.answer(t, n, admin)
+	shown := regexp.MustCompile(`name="shown" value="(\w+)"`).FindStringSubmatch(page)
+	if shown == nil {
+		t.Fatalf("the package's page has no form to unpin it: %.300s", page)
+	}
+	for _, action := range []string{"/delete", "/pin?shown=" + shown[1]} { // without the field pin, the second one unpins
 		if got := (scopeRequest{path: "/ui/packages/" + id + action}).send(t, "POST", n, ci); !strings.HasPrefix(got, "403 ") {
 			t.Errorf("the web page's %s = %.300s, want 403", action, got)
 		}

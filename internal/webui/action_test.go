@@ -34,7 +34,7 @@ func TestErrorKeepsForm(t *testing.T) {
 	f.answers["POST /api/v1/cluster/retention"] = invalid("wanted a number")
 	f.answers["POST /api/v1/cluster/retention/preview"] = invalid("wanted a number")
 	f.answers["POST /api/v1/missing/ignore"] = invalid("no name")
-	wantPage(t, f.submit(pagePath+"/pin", "pin=1&reason=release"), 400, `role="alert"`, "The reason is", " open>", `value="release"`, "!: invalid", "!Pinned the package")
+	wantPage(t, f.submit(pagePath+"/pin", "pin=1&reason=release&shown="+pinChecksum("")), 400, `role="alert"`, "The reason is", " open>", `value="release"`, "!: invalid", "!Pinned the package")
 	wantPage(t, f.visit("GET", "/ui/retention?rules=days%3Dx"), 400, "Wanted a number.", "Rule 1", "days=x", "!Save these rules")
 	wantPage(t, f.visit("GET", "/ui/retention?product=app&branch=&version=&labels=&imported=&last=&days=2w&used="), 400, "Wanted a number.", `value="app"`, `value="2w"`, "!Save these rules")
 	wantPage(t, f.submit("/ui/retention", saveForm("days=7", ruleRow{Days: "7"})), 400, "Wanted a number.", `name="days" value="7"`)

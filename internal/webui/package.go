@@ -261,7 +261,7 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 	if err != nil {
 		return o, err
 	}
-	if shown := r.param("shown"); shown != "" && shown != pinChecksum(current.Pin) {
+	if r.param("shown") != pinChecksum(current.Pin) {
 		return o, badInput("Nothing was changed, because the package's pin has changed since the page was loaded. Review it and try again.")
 	}
 	if r.FormValue("pin") == "" {

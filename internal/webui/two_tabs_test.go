@@ -34,6 +34,7 @@ func TestPinOfSomeoneElseStays(t *testing.T) {
 	f.answers[row] = st
 	wantPage(t, f.submit(pagePath+"/pin", "shown="+mine), 400, "Nothing was changed", "legal hold")
 	wantPage(t, f.submit(pagePath+"/pin", "pin=1&reason=test&shown="+unpinned), 400, "Nothing was changed", "legal hold")
+	wantPage(t, f.submit(pagePath+"/pin", "reason=test"), 400, "Nothing was changed", "legal hold")
 	wantNoChange(t, f, "pin")
 }
 

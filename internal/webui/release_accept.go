@@ -81,8 +81,8 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	if stored.Reach != "" {
 		o.Text += " " + render.ForPage(stored.Reach)
 	}
-	if err == nil && check.Previous != "" && q.Gaps != nil && u.defaultCheckReports(r, q) {
-		o.Warnings = append(o.Warnings, "The default comparison still reports a gap in these files. Clear “Compare with”, and accept it there too.")
+	if err == nil && check.Previous != "" && q.Gaps != nil {
+		o.Warnings = u.defaultCheckWarnings(r, q)
 	}
 	for _, m := range stored.Matches {
 		if m.Gaps == 0 {
@@ -107,22 +107,22 @@ func (u *UI) checkNewPattern(r request, product, pattern string) error {
 	return nil
 }
 
-// defaultCheckReports reports whether the check without options still has a gap that was just accepted. An acceptance depends on the
+// defaultCheckWarnings warns if the check without options may still have a gap that was just accepted. An acceptance depends on the
 // version that the gap was compared with.
-func (u *UI) defaultCheckReports(r request, accepted api.AcceptRequest) bool {
+func (u *UI) defaultCheckWarnings(r request, accepted api.AcceptRequest) []string {
 	checked, err := u.api.CheckRelease(r.Context(), api.ReleaseRequest{Product: accepted.Product, Version: accepted.Version, NoFetch: true})
 	if err != nil {
-		return false
+		return []string{"The default comparison has failed, so it may still report a gap in these files. Clear “Compare with” to repeat it."}
 	}
 	for _, was := range accepted.Gaps {
 		for _, g := range checked.Gaps {
 			sharesFile := slices.ContainsFunc(g.Paths, func(path string) bool { return slices.Contains(was.Paths, path) })
 			if g.Kind == was.Kind && g.Platform == was.Platform && sharesFile && !g.Ignored {
-				return true
+				return []string{"The default comparison still reports a gap in these files. Clear “Compare with”, and accept it there too."}
 			}
 		}
 	}
-	return false
+	return nil
 }
 
 // withdrawAcceptance removes the acceptances that one acceptanceView represents.

@@ -27,7 +27,7 @@ var firstSeed = flag.Uint64("bucket-seed", 0, "first seed of TestBucketMonths an
 // that a backup has reported, unless somebody has deleted it on purpose. Nodes run for minutes, and are stopped for the days between.
 func TestBucketMonths(t *testing.T) {
 	t.Parallel()
-	for seed, days := range []int{fulltest.SimulationLength(20, 120), 20} {
+	for seed, days := range []int{fulltest.SimulationLength(10, 120), 20} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
 				simulateMonths(t, foundMachine(t, raftfsm.MaxFeature), *firstSeed+uint64(seed), days)
@@ -36,7 +36,7 @@ func TestBucketMonths(t *testing.T) {
 	}
 	t.Run("directory", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
-			simulateMonths(t, foundWithDirectory(t), *firstSeed+2, fulltest.SimulationLength(20, 120))
+			simulateMonths(t, foundWithDirectory(t), *firstSeed+2, fulltest.SimulationLength(10, 120))
 		})
 	})
 }

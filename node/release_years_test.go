@@ -52,10 +52,10 @@ const (
 // team ships that library from three release branches, with partial hotfixes, backports and late tags. The game team uses every
 // way to remove data; see gameTeam. The desk team keeps its version numbers after each tag; see deskTeam.
 // Two more check before the tag and mix their shipments, one of them without commit labels; see shippingTeam. A seventh team has a cluster with
-// default settings, and rarely checks its releases; see studioTeam. The slow run covers two years, and the quick run three months.
+// default settings, and rarely checks its releases; see studioTeam. The slow run covers two years, and the quick run two months.
 func TestReleaseYears(t *testing.T) {
 	t.Parallel()
-	weeks := fulltest.SimulationLength(13, 104)
+	weeks := fulltest.SimulationLength(9, 104)
 	t.Run("current level", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
 			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, append([]string{shippingRule}, manualRules(t)...)) {

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/store/blobstore"
+	"symkeep/internal/testenv/fulltest"
 )
 
 // The tests in this file run in virtual time, so the speeds of the clients are exact.
@@ -75,6 +76,7 @@ func (w *world) mustServe(requests []request) {
 }
 
 func TestCrowdSharesWork(t *testing.T) {
+	fulltest.Only(t)
 	simulate(t, everywhere, func(t *testing.T, w *world, _ options) {
 		for name, r := range map[string]request{
 			"plain":     {form: deliver.Raw},

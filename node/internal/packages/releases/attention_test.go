@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/raftfsm"
 )
 
@@ -226,7 +227,7 @@ func (m *ciMonth) plant(version, labels, till string) {
 func TestMonthOfCI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &ciMonth{world: newWorldWithPins(t, raftfsm.MaxFeature), t: t, rnd: rand.New(rand.NewPCG(1, 2))}
-		for day := 1; day <= 30; day++ {
+		for day := 1; day <= fulltest.Rounds(8, 30); day++ {
 			m.normalDay(day)
 		}
 		for i, till := range []string{"failed till", "good till-", ""} {

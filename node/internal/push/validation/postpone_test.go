@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
 	"symkeep/node/nodetest/childtest"
 	"symkeep/node/nodetest/clustertest"
@@ -174,6 +175,7 @@ func TestEarlierPackageGetsStuck(t *testing.T) {
 
 // TestEarlierPackageStalls expects the time limit to restart when the queue advances, and not to add up for several packages.
 func TestEarlierPackageStalls(t *testing.T) {
+	fulltest.Only(t)
 	runFarm(t, func(t *testing.T, f *farm) {
 		releaseOther := f.hold(f.push("shop", "split5.so"))
 		debug := f.push("app", "tiny.debug")

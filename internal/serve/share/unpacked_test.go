@@ -146,7 +146,8 @@ func TestUnpackedFullDisk(t *testing.T) {
 	n.room = func() int64 { return disk.Load() - n.used() }
 	s := n.start().settle()
 	disk.Store(1500)
-	s.awaitFile("a.pdb", false) // an eviction is no backlog, so wait for its last step, which removes the directory
+	// The status does not show a running eviction, so wait until the directory has been removed too.
+	s.awaitFile("a.pdb", false)
 	s.settle()
 	n.wantTree(newer)
 	disk.Store(500)

@@ -13,7 +13,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// TestRefusalToMix runs the previous release on old data, which that release doesn't raise. This version must refuse to run next to it
+// TestRefusalToMix runs the previous release at level 19, which that release doesn't raise. This version must refuse to run next to it
 // until an operator has raised the cluster.
 func TestRefusalToMix(t *testing.T) {
 	old := os.Getenv("SYMKEEP_OLD_BIN")
@@ -23,8 +23,8 @@ func TestRefusalToMix(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
 	}
-	const oldLevel = 18
-	c := newReleasedCluster(t, releaseOf("63f7b05"))
+	const oldLevel = 19
+	c := newReleasedCluster(t, releaseOf("7b5519f"))
 	c.bin = old
 	members := c.startMembers()
 	others, upgraded := members[:2], members[2]
@@ -68,7 +68,7 @@ func TestRefusalToMix(t *testing.T) {
 	mustCommand(t, "cp", "-a", upgraded.dir, lagging)
 	upgraded.start()
 	eventually(t, "the previous release raises the level", func() error {
-		if r := symkeep(t, "cluster", "feature", "raise", "--level", "19", "--server", others[0].url()); r.code != 0 {
+		if r := command(t, old, "cluster", "feature", "raise", "--server", others[0].url()); r.code != 0 {
 			return fmt.Errorf("exit status %d: %s", r.code, r.stderr)
 		}
 		return nil
@@ -103,7 +103,7 @@ func wantRefusal(t *testing.T, n *node, says string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hasRemedy := strings.Contains(string(log), "at level 18: stop all nodes")
+	hasRemedy := strings.Contains(string(log), "at level 19: stop all nodes") && strings.Contains(string(log), "`symkeep cluster feature raise` to reach level 20")
 	if status := n.cmd.ProcessState.ExitCode(); status != 1 || !hasRemedy || !strings.Contains(string(log), says) {
 		t.Fatalf("%s exited with %d, want 1, the remedy and %q", n.name, status, says)
 	}

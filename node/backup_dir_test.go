@@ -231,21 +231,6 @@ func TestBackupDirIsChosenByTheNode(t *testing.T) {
 	})
 }
 
-func TestBackupDirWaitsForTheRaise(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		m := newMachine(t, buckettest.NewMemory())
-		m.cfg.firstLevel, m.cfg.BackupDir = raftfsm.PreviousFeature, memoryDir(t)
-		m.boot().untilProblem("symkeep cluster feature raise")
-		wantTree(t, m.cfg.BackupDir, map[string]time.Time{})
-		_, err := m.leader.Propose(t.Context(), raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: m.cfg.BackupDir}})
-		wantRefusal(t, err, "feature level")
-		if _, err := m.leader.Propose(t.Context(), raftfsm.RaiseFeature{Level: raftfsm.MaxFeature}); err != nil {
-			t.Fatal(err)
-		}
-		m.untilWell()
-	})
-}
-
 func TestBackupDirOnDataDisk(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		m, f := foundWithDirectory(t), breakpad(1, 3000)

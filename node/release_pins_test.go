@@ -29,9 +29,6 @@ func TestPinsBeforeTheRaise(t *testing.T) {
 
 		tagged, _ := s.pushBinaries("shop", "2.0", map[string]string{catalog.LabelTag: "2.0"}, "shop")
 		wantConflict("deleting a tagged package", s.c.Delete(ctx, tagged, api.DeleteRequest{}))
-		wantConflict("an unpin that would have no effect", s.c.Unpin(ctx, tagged))
-		_, err = s.c.PinRelease(ctx, api.PinReleaseRequest{Product: "shop", Version: "2.0"})
-		s.check(err)
 		s.check(s.c.Unpin(ctx, tagged))
 		s.check(s.c.Delete(ctx, tagged, api.DeleteRequest{}))
 	})

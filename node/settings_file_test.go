@@ -336,7 +336,7 @@ func TestSettingsFileTrustRules(t *testing.T) {
 // TestSettingsFilesAtOnce applies different files through all nodes. The cluster must end up with exactly one of them.
 func TestSettingsFilesAtOnce(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startClusterAt(t, 3, raftfsm.PreviousFeature)
+		nodes := startCluster(t, 3)
 		n, ctx := nodes[0], t.Context()
 		issuer, address := oidctest.NewOn(t, listen(t)).URL, deadAddr(t)
 		file := func(i int) api.SettingsRequest {
@@ -344,11 +344,6 @@ func TestSettingsFilesAtOnce(t *testing.T) {
 				"trust: [{label: n%[1]d, issuer: %[3]s, claims: {id: %[1]d}, role: reader}]", i, address, issuer)}
 		}
 		n.mustApply(n.showSettings())
-		n.refuses(file(0).YAML, "symkeep cluster feature raise")
-		if preview, err := n.c.PreviewSettings(ctx, file(0)); err != nil || len(preview.Changes) != 3 || !strings.Contains(fmt.Sprint(preview.Warnings), "feature raise") {
-			t.Errorf("preview before the raise = %+v, %v", preview, err)
-		}
-		n.commitAll(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
 
 		var runs sync.WaitGroup
 		for i := range 12 {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/memnet"
-	"symkeep/raftfsm"
 )
 
 // wantVersions checks how many versions the list of a product's releases has.
@@ -109,20 +107,5 @@ func TestInterruptedPushIsGapUntilDiscarded(t *testing.T) {
 		resp.Body.Close()
 		n.wantGaps("both are discarded", 0)
 		wantError(t, "discard a good package", n.c.Discard(t.Context(), good, api.DeleteRequest{}), catalog.ErrConflict)
-	})
-}
-
-func TestUnfinishedPushBeforeRaise(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		n := startClusterAt(t, 1, raftfsm.PreviousFeature)[0]
-		n.push("good", breakpad(1, 100))
-		id := n.open("refused")
-		if _, err := n.putArchive(id, "upload.zip", archiveOf(t, content{"app.pdb", nil})); !errors.Is(err, catalog.ErrInvalid) {
-			t.Fatalf("archive with an empty file = %v, want a refusal", err)
-		}
-		n.wantGaps("refused", 0)
-		if err := n.c.Discard(t.Context(), id, api.DeleteRequest{}); err == nil || !strings.Contains(err.Error(), "cluster feature raise") {
-			t.Errorf("Discard = %v, want advice to raise the level", err)
-		}
 	})
 }

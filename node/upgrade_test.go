@@ -44,7 +44,7 @@ func TestLegacyCatalogOnlyRunsRaft(t *testing.T) {
 			missingKey:             0, // a reset
 		} {
 			status, body := n.get(path)
-			explains := status != http.StatusServiceUnavailable || strings.Contains(string(body), "from feature level 18")
+			explains := status != http.StatusServiceUnavailable || strings.Contains(string(body), "from feature level 19")
 			if status != want || !explains {
 				t.Errorf("GET %s = %d %q, want %d and the reason", path, status, body, want)
 			}

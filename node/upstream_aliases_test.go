@@ -42,17 +42,11 @@ func renamedLibraries(t *testing.T) (libraries []content) {
 	return libraries
 }
 
-// TestAliasesOfBinaries pushes binaries that contain other names, before and after the raise, and counts the requests that upstreams
-// get for those names.
+// TestAliasesOfBinaries pushes binaries that contain other names, and counts the requests that upstreams get for those names.
 func TestAliasesOfBinaries(t *testing.T) {
 	renamed := renamedLibraries(t)
-	t.Run("before", func(t *testing.T) { testAliases(t, raftfsm.PreviousFeature, renamed) })
-	t.Run("after", func(t *testing.T) { testAliases(t, raftfsm.FeatureDefaults, renamed) })
-}
-
-func testAliases(t *testing.T, level int, renamed []content) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startClusterAt(t, 1, level)
+		nodes := startCluster(t, 1)
 		n := nodes[0]
 		for _, library := range renamed {
 			n.pushWith(nil, "game", library.path, library)
@@ -72,7 +66,6 @@ func testAliases(t *testing.T, level int, renamed []content) {
 		defer removeOpen()
 		unity, removeUnity := addVendor(t, nodes, catalog.Upstream{Name: "unity", Protocol: catalog.ProtocolSymSrv, Offers: []string{"windowsplayer*"}})
 		defer removeUnity()
-		open.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 
 		age := 0 // a new one for each step, because misses are cached
 		wantSent := func(v *vendor, sent bool, stems ...string) {

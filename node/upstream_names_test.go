@@ -23,7 +23,7 @@ func TestNamesOfBinaries(t *testing.T) {
 		t.Fatal(err)
 	}
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startClusterAt(t, 1, raftfsm.PreviousFeature)
+		nodes := startCluster(t, 1)
 		n := nodes[0]
 		packages := map[string]catalog.PackageID{}
 		for _, file := range [][2]string{
@@ -59,7 +59,6 @@ func TestNamesOfBinaries(t *testing.T) {
 		wantSent(open, true, "steam")
 		wantSent(open, false, "shared")
 
-		open.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 		for _, name := range []string{"plugin.dll", "coreclr.dll", "wldap32.dll"} {
 			open.propose(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
 		}
@@ -72,11 +71,11 @@ func TestNamesOfBinaries(t *testing.T) {
 	})
 }
 
-// TestPublicNames pushes vendors' PDBs before the raise, as an import of their cache does, and then declares some names public.
+// TestPublicNames pushes vendors' PDBs, as an import of their cache does, and then declares some names public.
 func TestPublicNames(t *testing.T) {
 	pdb := symfiletest.PDB{GUID: symid.GUID{1}, Age: 1}.Bytes()
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startClusterAt(t, 1, raftfsm.PreviousFeature)
+		nodes := startCluster(t, 1)
 		n := nodes[0]
 		for _, stem := range []string{"ntdll", "ntdll-acme", "NvOglv64", "nvoglv64.acme", "winspool", "blocked"} {
 			n.pushWith(nil, "share", stem, content{stem + ".pdb", pdb})
@@ -102,11 +101,9 @@ func TestPublicNames(t *testing.T) {
 			}
 		}
 		vendors := api.PublicNamesRequest{Add: []string{"NVOGLV64.pdb", "winspool", "blocked"}}
-		change(vendors, catalog.ErrConflict)
 		wantSent(true, "NTDLL.dll")
 		wantSent(false, "ntdll-acme.dll", "nvoglv64.dll", "winspool.drv")
 
-		v.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 		change(api.PublicNamesRequest{Add: []string{"n*"}}, catalog.ErrInvalid)
 		change(vendors, nil)
 		wantSent(true, "nvoglv64.dll", "winspool.drv")

@@ -22,7 +22,7 @@ func TestUpstreamWithSecretNeedsToken(t *testing.T) {
 		if err := os.WriteFile(secrets, []byte("main hunter2\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		nodes := startClusterAt(t, 3, raftfsm.PreviousFeature)
+		nodes := startCluster(t, 3)
 		for _, n := range nodes {
 			n.Node.cfg.UpstreamSecretsFile = secrets
 		}
@@ -53,7 +53,7 @@ func TestUpstreamWithSecretNeedsToken(t *testing.T) {
 		wantAnonymous("in an open cluster", http.StatusOK)
 
 		closed.propose(raftfsm.ChangeSettings{Access: &catalog.Access{API: true}})
-		wantAnonymous("before the raise", http.StatusNotFound)
+		wantAnonymous("with a closed API", http.StatusNotFound)
 		resp, err := nodes[0].web.Get("http://" + nodes[0].httpAdvertised + ours.lookup())
 		if err != nil {
 			t.Fatal(err)
@@ -67,10 +67,7 @@ func TestUpstreamWithSecretNeedsToken(t *testing.T) {
 		}
 		allow := api.AddUpstreamRequest{Upstream: closed.Upstream, Replace: true}
 		allow.AllowAnonymous = true
-		_, err = nodes[0].upstreamSettings().AddUpstream(t.Context(), allow)
-		wantError(t, "--allow-anonymous before the raise", err, catalog.ErrConflict)
 
-		closed.propose(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 		closed.propose(raftfsm.ChangeSettings{Access: &catalog.Access{API: true, SourcesOpen: true}})
 		wantAnonymous("with open sources", http.StatusNotFound)
 		closed.propose(raftfsm.ChangeSettings{Access: &catalog.Access{API: true}})

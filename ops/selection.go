@@ -192,8 +192,6 @@ func (s *selection) targetsBuilds() bool {
 
 var errNoBuiltBefore = errors.New("the server is too old to support --built-before: upgrade it")
 
-var errIgnoredFilter = errors.New("the server is too old to support --contains, --pinned, --used-since and --unused-since: upgrade it")
-
 // Labels reads the values of --label flags, KEY=VALUE each. Errors are of usage.
 func Labels(flags []string) (map[string]string, error) {
 	m := map[string]string{}
@@ -238,9 +236,6 @@ func (s *selection) plan(ctx context.Context, r *remote, change api.Change) (api
 	plan, err := sendLong(ctx, &r.Servers, (*api.Client).PlanPackages, req)
 	if err == nil && !plan.BuiltBefore.Equal(q.BuiltBefore) {
 		return api.PackagesPlan{}, errNoBuiltBefore
-	}
-	if err == nil && q.HasNewFilters() && !plan.KnowsFilters {
-		return api.PackagesPlan{}, errIgnoredFilter
 	}
 	return plan, err
 }
@@ -295,8 +290,6 @@ func (s *Servers) packagesPage(ctx context.Context, q api.PackagesQuery) (api.Pa
 	case err != nil:
 	case !page.DeletedSince.Equal(q.DeletedSince):
 		err = errors.New("the server is too old to support --deleted-since: upgrade it")
-	case q.HasNewFilters() && !page.KnowsFilters:
-		err = errIgnoredFilter
 	}
 	return page, err
 }

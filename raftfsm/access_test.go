@@ -149,9 +149,6 @@ func TestRevokedLabels(t *testing.T) {
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
 	w.ok(raftfsm.PutToken{Token: token(1)})
 	first := raftfsm.RevokeTokens{Hashes: []catalog.Digest{dig(1)}, KeepLabels: true}
-	w.refuse(first, catalog.ErrConflict)
-	w.refuse(sampleUpdateOwner, catalog.ErrConflict)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 	w.refuse(sampleUpdateOwner, catalog.ErrConflict) // the token has no owner
 	w.ok(first)
 	const count, perCommand = 5000, 1000

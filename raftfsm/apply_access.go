@@ -170,9 +170,14 @@ func (s *state) checkPersonalRules(t catalog.Token) error {
 	return nil
 }
 
+// revocation returns the command that revokes tokens at the catalog's feature level.
+func (s *state) revocation(hashes []catalog.Digest) RevokeTokens {
+	return RevokeTokens{Hashes: hashes, KeepLabels: !s.legacy.lacksRevokedLabels}
+}
+
 // revokePersonalTokens revokes the personal tokens that depend on a changed rule, unless it still allows them.
 func (s *state) revokePersonalTokens(changed map[string]catalog.JobRule) error {
-	revoke := RevokeTokens{KeepLabels: s.raised()}
+	revoke := s.revocation(nil)
 	c := s.tx.Bucket(schema.BucketTokens).Cursor()
 	for k, v := c.First(); k != nil; k, v = c.Next() {
 		if t := schema.DecodeToken(v); t.RevokedBy(changed) {

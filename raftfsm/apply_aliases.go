@@ -10,7 +10,7 @@ import (
 
 // markAlias records the name that a finding about a binary refers to, such as that of its PDB, so that it is as private as the binary's own.
 func (s *state) markAlias(r *schema.PackageRow, no int, f catalog.Finding) {
-	if !s.raised() || no < 0 || r.Product == catalog.SystemProduct {
+	if s.legacy.lacksAliases || no < 0 || r.Product == catalog.SystemProduct {
 		return
 	}
 	if alias := schema.AliasIn(s.tx, r.ID, no, f); alias != "" {
@@ -18,7 +18,7 @@ func (s *state) markAlias(r *schema.PackageRow, no int, f catalog.Finding) {
 	}
 }
 
-// scanAliases calls markAlias for at most *left findings that were stored before the raise.
+// scanAliases calls markAlias for at most *left findings that were stored below feature level 20.
 func (s *state) scanAliases(left *int) {
 	c := table.Open(s.tx, schema.BucketFindings)
 	defer c.Close()

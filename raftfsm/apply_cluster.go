@@ -56,9 +56,7 @@ func (c RaiseFeature) apply(s *state) (any, error) {
 	s.createBuckets(bucketsOf(s.head.Feature))
 	s.convertFrom(before)
 	if s.raised() && !wasRaised {
-		s.head.DefaultsSince = s.index
-		left := MaxSweep
-		s.scanAliases(&left) // Sweep continues with the rest
+		s.head.ProtectionSince = s.index
 		s.emit(Event{Type: SettingsChanged})
 	}
 	s.updateLayout()

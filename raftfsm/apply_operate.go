@@ -53,7 +53,7 @@ func (s *state) putSettings(next catalog.Settings) {
 	if old := s.head.Settings.Access; old.Stricter(next.Access) != old {
 		s.backUpSoon()
 	}
-	if s.raised() {
+	if !s.legacy.lacksNewReceivers {
 		next = next.NotingReceiversAfter(s.head.Settings, s.index)
 	}
 	s.head.Settings = next

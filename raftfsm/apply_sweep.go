@@ -96,7 +96,7 @@ func (s *state) releaseFile(r *schema.PackageRow, no int, left *int) {
 	if s.head.PrivateScan != nil { // the scan may not have reached this row
 		s.markPrivate(f)
 	}
-	s.markBinary(r, f) // it may have been pushed before the raise
+	s.markBinary(r, f) // it may have been pushed below feature level 20
 	s.markPurged(r, f)
 	if !f.Released {
 		*left -= s.dropKeys(r.ID, no, f)

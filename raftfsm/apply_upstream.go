@@ -87,12 +87,12 @@ func (s *state) markPrivate(f *schema.FileRow) {
 
 // isSystemFile reports whether a file belongs to the distribution in a container image, and therefore makes no name private.
 func (s *state) isSystemFile(f *schema.FileRow) bool {
-	return s.raised() && catalog.IsKnownSystemFile(f.Path)
+	return !s.legacy.hidesSystemNames && catalog.IsKnownSystemFile(f.Path)
 }
 
 // markBinary records the name of a binary, so that it stays private after its package is gone.
 func (s *state) markBinary(r *schema.PackageRow, f *schema.FileRow) {
-	if !s.raised() || r.Product == catalog.SystemProduct || s.isSystemFile(f) {
+	if s.legacy.lacksBinaryNames || r.Product == catalog.SystemProduct || s.isSystemFile(f) {
 		return
 	}
 	for _, stem := range schema.BinaryStems(f) {

@@ -46,13 +46,6 @@ type RecordBucketTasks struct {
 	SameDisk *bool `json:"same_disk,omitempty"`
 }
 
-// needsRaise is true for a directory, because the previous release can't open one.
-func (c SetBucket) needsRaise() bool {
-	return c.Settings.IsDirectory() || c.Settings.SameDisk || c.Settings.RemovedDirectory != ""
-}
-
-func (c RecordBucketTasks) needsRaise() bool { return c.SameDisk != nil }
-
 func (c SetBucket) apply(s *state) (any, error) {
 	b := &s.head.Bucket
 	outdated := c.TakeOver && c.Chain != nil && b.Chain.Newest.Number >= max(c.Chain.Newest.Number, 1)

@@ -27,16 +27,12 @@ type RevokeTokens struct {
 	KeepLabels bool `json:"keep_labels,omitempty"`
 }
 
-func (c RevokeTokens) needsRaise() bool { return c.KeepLabels }
-
 // UpdateTokenOwner replaces the owner of a token with a newer description of the same person. It needs feature level 20, and does nothing
 // if the token does not exist. It is refused with ErrConflict if one of the owner's trust rules does not allow a personal token.
 type UpdateTokenOwner struct {
 	Hash  catalog.Digest     `json:"hash"`
 	Owner catalog.TokenOwner `json:"owner"`
 }
-
-func (UpdateTokenOwner) needsRaise() bool { return true }
 
 // MarkTokensUsed records when tokens were used last. Tokens that do not exist, and earlier times, are skipped.
 type MarkTokensUsed struct {
@@ -54,9 +50,4 @@ type PutJobRule struct {
 // RemoveJobRule removes a rule, and the personal tokens that depend on it. It is refused with ErrNotFound if there is none.
 type RemoveJobRule struct {
 	ID string `json:"id"`
-}
-
-func (c PutToken) needsRaise() bool {
-	hasOtherNames := c.Token.Owner != nil && len(c.Token.Owner.OtherNames) > 0
-	return hasOtherNames || len(c.Token.LoginRules) > 0
 }

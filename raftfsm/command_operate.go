@@ -92,10 +92,3 @@ type CheckContents struct{}
 
 // CheckPause is the cluster time between two CheckContents, in milliseconds. Restarted nodes wait for one, so it is short.
 const CheckPause = 2_000
-
-func (c ChangeSettings) needsRaise() bool {
-	var changed catalog.Settings
-	set(&changed.Access, c.Access)
-	set(&changed.NotifyRules, c.NotifyRules)
-	return settingsNeedRaise(changed)
-}

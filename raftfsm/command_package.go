@@ -28,8 +28,6 @@ type OpenPackage struct {
 	Incoming bool                 `json:"incoming,omitempty"`     // as in catalog.Package; level 20
 }
 
-func (c OpenPackage) needsRaise() bool { return c.Sources != catalog.SourceReport{} || c.Incoming }
-
 // AddFiles lists files First, First+1 and so on of an open package and takes a
 // reference on each blob. Rows that are listed already must be the same, else
 // ErrConflict; new ones follow the last one without a gap. The value is an
@@ -43,8 +41,6 @@ type AddFiles struct {
 
 	NoBinary bool `json:"no_binary,omitempty"` // none of Files can be a binary or a debug file; level 20
 }
-
-func (c AddFiles) needsRaise() bool { return c.NoBinary }
 
 // A FileEntry is what the agent says of one file.
 type FileEntry struct {
@@ -72,8 +68,6 @@ type MarkIncoming struct {
 	Incoming bool              `json:"incoming"`
 }
 
-func (MarkIncoming) needsRaise() bool { return true }
-
 // DiscardPackage makes an open package expire now, and marks it as discarded. It also marks one that has expired already. In other
 // states it is refused with ErrConflict.
 type DiscardPackage struct {
@@ -81,8 +75,6 @@ type DiscardPackage struct {
 	By      string            `json:"by,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
 }
-
-func (DiscardPackage) needsRaise() bool { return true }
 
 // CommitPackage ends the upload. It is refused with ErrConflict if the lease ran
 // out or another number of files is listed, and with ErrUnavailable if a blob has

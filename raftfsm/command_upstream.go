@@ -9,8 +9,6 @@ type AddUpstream struct {
 	Replace  bool             `json:"replace,omitempty"`
 }
 
-func (c AddUpstream) needsRaise() bool { return c.Upstream.AllowAnonymous }
-
 // RemoveUpstream removes an upstream. It is refused with ErrNotFound if there is none with this name.
 type RemoveUpstream struct {
 	Name string `json:"name"`
@@ -22,5 +20,3 @@ type ChangePublicNames struct {
 	Add    []string `json:"add,omitempty"`
 	Remove []string `json:"remove,omitempty"`
 }
-
-func (ChangePublicNames) needsRaise() bool { return true }

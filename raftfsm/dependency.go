@@ -59,7 +59,7 @@ func (c RecordDependencies) recordCheck(s *state) string {
 
 // keepsIndex reports whether a repeated check keeps its log index, so that no pin loses the records that it has inherited.
 func (c RecordDependencies) keepsIndex(s *state, check string) bool {
-	if !s.raised() {
+	if s.legacy.renewsChecks {
 		return pins.Version{Product: c.Product, Key: c.Version}.Load(s.tx, s.pinPolicy()).IsPinned()
 	}
 	records := schema.ReleaseKey(schema.ReleaseCheckDependency, c.Product, c.Version, check)
@@ -82,8 +82,6 @@ type WithdrawDependencies struct {
 
 	Seen uint64 `json:"seen,omitempty"` // if set, nothing is removed if the version's records have changed after this log index; level 20
 }
-
-func (c WithdrawDependencies) needsRaise() bool { return c.Seen != 0 }
 
 func (c WithdrawDependencies) apply(s *state) (any, error) {
 	if err := checkRelease(c.Product, c.Version); err != nil {
@@ -116,8 +114,6 @@ type DetachRecords struct {
 	// OfVersion also moves up to 10,000 records of the whole version to the check of the builds without a commit label.
 	OfVersion bool `json:"of_version,omitempty"`
 }
-
-func (DetachRecords) needsRaise() bool { return true }
 
 func (c DetachRecords) apply(s *state) (any, error) {
 	if s.recordedAfter(schema.ReleaseKey(schema.ReleaseDependencyIndex, c.Product, c.Version), c.Seen) {

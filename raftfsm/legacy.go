@@ -54,6 +54,18 @@ type legacy struct {
 	lacksNoticeResults bool
 	lacksStatusNotices bool
 	lacksFailedIndex   bool
+
+	lacksRevokedLabels  bool
+	lacksNewReceivers   bool
+	lacksSafetyBackups  bool
+	lacksAliases        bool
+	lacksBinaryNames    bool
+	hidesSystemNames    bool // the files of a distribution in an image make their names private
+	lacksPinIndexes     bool
+	pinsOnlyVersionTags bool // by default
+	treatsTagsAlike     bool // see pins.Level19
+	pinKeepsUnpinned    bool // a new pin never returns a package to its release
+	renewsChecks        bool // a repeated check gets a new log index, unless its version is pinned
 }
 
 func legacyAt(level int) legacy {
@@ -94,6 +106,18 @@ func legacyAt(level int) legacy {
 		lacksNoticeResults: level < 19,
 		lacksStatusNotices: level < 19,
 		lacksFailedIndex:   level < 19,
+
+		lacksRevokedLabels:  level < 20,
+		lacksNewReceivers:   level < 20,
+		lacksSafetyBackups:  level < 20,
+		lacksAliases:        level < 20,
+		lacksBinaryNames:    level < 20,
+		hidesSystemNames:    level < 20,
+		lacksPinIndexes:     level < 20,
+		pinsOnlyVersionTags: level < 20,
+		treatsTagsAlike:     level < 20,
+		pinKeepsUnpinned:    level < 20,
+		renewsChecks:        level < 20,
 	}
 }
 
@@ -112,7 +136,7 @@ func bucketsOf(level int) [][]byte {
 	if level >= 16 {
 		all = append(all, table.NumbersBucket)
 	}
-	if level >= FeatureDefaults {
+	if level >= 20 {
 		all = append(all, schema.BucketRevoked)
 	}
 	return all

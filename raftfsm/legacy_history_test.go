@@ -55,6 +55,15 @@ func record(t testing.TB, level int) *recording {
 	r.revokePersonalToken()
 	r.pinOtherTag()
 	r.endStage("level-19")
+
+	r.nameBinaries()
+	r.endStage("names")
+
+	r.raise(20)
+	r.useLevel20()
+	r.storeOddPatterns()
+	r.removeFromRelease()
+	r.endStage("level-20")
 	r.check()
 	return r
 }
@@ -79,6 +88,7 @@ type recordedPush struct {
 	version  string
 	labels   map[string]string
 	head     string // the commit that the CLI has read from Git
+	dir      string // a prefix of the files' paths
 	files    []keyed
 	findings []catalog.Finding // of the first file
 }
@@ -106,7 +116,7 @@ func (r *recording) push(p recordedPush) catalog.PackageID {
 	add, put := raftfsm.AddFiles{Package: o.ID, LimitedTo: p.by.limit}, raftfsm.PutReceipts{}
 	var reports []catalog.FileReport
 	for i, f := range p.files {
-		add.Files = append(add.Files, listing(fmt.Sprintf("%d/%s", i, symid.BaseName(f.key.Name)), f.blob))
+		add.Files = append(add.Files, listing(fmt.Sprintf("%s%d/%s", p.dir, i, symid.BaseName(f.key.Name)), f.blob))
 		put.Receipts = append(put.Receipts, receipt(f.blob, node1, node2))
 		reports = append(reports, recordedReport(i, f))
 	}
@@ -191,7 +201,7 @@ func tagged(tag string) map[string]string { return map[string]string{catalog.Lab
 
 func (r *recording) pinTags() {
 	r.do(raftfsm.DeletePackage{Package: r.push(recordedPush{labels: tagged("v1")}), At: at})
-	r.ok(raftfsm.DeletePackage{Package: r.push(recordedPush{labels: tagged("nightly")}), At: at})
+	r.do(raftfsm.DeletePackage{Package: r.push(recordedPush{labels: tagged("nightly")}), At: at})
 	if r.level < 7 {
 		return
 	}

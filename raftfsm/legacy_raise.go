@@ -23,6 +23,7 @@ var conversions = []struct {
 	{14, (*state).startLastingGaps},
 	{15, (*state).startFixedBaselines},
 	{17, (*state).startPinnedReleases},
+	{20, (*state).startDefaults},
 }
 
 // convertFrom updates a catalog that was just raised from a level.
@@ -32,10 +33,10 @@ func (s *state) convertFrom(before int) {
 			c.run(s)
 		}
 	}
-	// The raises of released versions added no rule, and they never reached the current level.
-	const levelOfRules = 7
+	// The versions that knew no level above 19 added no rule.
+	const levelOfRules, levelOfMailRule = 7, 20
 	isNewCluster := s.head.NextMember == 1
-	if before < levelOfRules && s.raised() && !isNewCluster {
+	if before < levelOfRules && s.head.Feature >= levelOfMailRule && !isNewCluster {
 		s.keepMailingGoodPackages()
 	}
 }
@@ -85,6 +86,14 @@ func (s *state) startPinnedReleases() {
 	for _, key := range keys {
 		s.put(schema.BucketReleases, key, nil)
 	}
+	s.emit(Event{Type: SettingsChanged})
+}
+
+// startDefaults records since when pins store their log index, and makes the aliases of stored binaries private.
+func (s *state) startDefaults() {
+	s.head.DefaultsSince = s.index
+	left := MaxSweep
+	s.scanAliases(&left) // Sweep continues with the rest
 	s.emit(Event{Type: SettingsChanged})
 }
 

@@ -28,6 +28,7 @@ const (
 	levelCompact       = 16
 	levelPins          = 17
 	levelFacts         = 18
+	levelBuilds        = 19
 )
 
 // recordedFile has a line for each stage of each recording. It is never rewritten.
@@ -100,7 +101,8 @@ func TestRaiseKeepsMailingGoodPackages(t *testing.T) {
 		{"too many for all rules", 4, raftfsm.MaxFeature, addresses(2000), addresses(900)},
 		{"no recipients", 4, raftfsm.MaxFeature, []string{}, nil},
 		{"the cluster had rules", 7, raftfsm.MaxFeature, one, nil},
-		{"raise of a released version", 4, raftfsm.PreviousFeature, one, nil},
+		{"raise of the previous release", 4, raftfsm.PreviousFeature, one, one},
+		{"raise of an earlier release", 4, levelBuilds, one, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newCluster(t)

@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"fmt"
-	"slices"
 
 	"symkeep/internal/catalog"
 )
@@ -10,17 +9,15 @@ import (
 // Running code knows two feature levels. What a level adds may be written once every member understands it, see RaiseFeature.
 const (
 	// PreviousFeature is the level of the previous release. A cluster stays there until an operator raises it.
-	PreviousFeature = 19
-	// FeatureDefaults stores what the safe defaults need. FORMAT.md lists the changes.
-	FeatureDefaults = 20
-	// MaxFeature is the highest level that this build understands.
-	MaxFeature = FeatureDefaults
+	PreviousFeature = 20
+	// MaxFeature is the highest level that this build understands. FORMAT.md lists what it adds.
+	MaxFeature = 21
 )
 
 // Raised reports whether the cluster uses the current feature level.
-func (f *FSM) Raised() bool { return f.FeatureLevel() >= FeatureDefaults }
+func (f *FSM) Raised() bool { return f.FeatureLevel() >= MaxFeature }
 
-func (s *state) raised() bool { return s.head.Feature >= FeatureDefaults }
+func (s *state) raised() bool { return s.head.Feature >= MaxFeature }
 
 // IsLegacy reports whether the catalog is below PreviousFeature. It must be raised before any work, and so must a new catalog.
 func (f *FSM) IsLegacy() bool { return f.FeatureLevel() < PreviousFeature }
@@ -36,18 +33,18 @@ func CheckAppend(c Command, level int) error {
 	return checkRaised(c, level)
 }
 
-// checkRaised refuses a command that needs FeatureDefaults at a lower level.
+// checkRaised refuses a command that needs MaxFeature at a lower level.
 func checkRaised(c Command, level int) error {
-	if fields, ok := c.(withNewFields); ok && level < FeatureDefaults && fields.needsRaise() {
+	if fields, ok := c.(withNewFields); ok && level < MaxFeature && fields.needsRaise() {
 		return NotRaised(level)
 	}
 	return nil
 }
 
-// NotRaised returns the error for a feature that is not available at a level below FeatureDefaults. It wraps catalog.ErrConflict.
+// NotRaised returns the error for a feature that is not available at a level below MaxFeature. It wraps catalog.ErrConflict.
 func NotRaised(level int) error {
 	return fmt.Errorf("requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`: %w",
-		FeatureDefaults, level, catalog.ErrConflict)
+		MaxFeature, level, catalog.ErrConflict)
 }
 
 // precedesRaise reports whether a command founds a cluster, or keeps one running until its raise. Every level can apply these.
@@ -61,18 +58,8 @@ func precedesRaise(c Command) bool {
 	return false
 }
 
-// withNewFields is a command that is new in FeatureDefaults, or has fields that are.
+// withNewFields is a command that is new in MaxFeature, or has fields that are.
 type withNewFields interface {
 	// needsRaise reports whether the command uses anything that the previous level lacks.
 	needsRaise() bool
-}
-
-func (c CreateCluster) needsRaise() bool { return settingsNeedRaise(c.Settings) }
-
-func (c PutSettings) needsRaise() bool { return settingsNeedRaise(c.Settings) }
-
-func settingsNeedRaise(s catalog.Settings) bool {
-	hasLists := slices.ContainsFunc(s.NotifyRules, catalog.NotifyRule.HasLists)
-	hasUnpinnedTags := slices.ContainsFunc(s.FormerPinTags, func(f catalog.FormerPinTag) bool { return f.OnlyVersionTags })
-	return s.Access.SourcesOpen || len(s.NewReceivers) > 0 || hasLists || hasUnpinnedTags
 }

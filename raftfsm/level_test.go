@@ -176,23 +176,26 @@ func TestHigherLevel(t *testing.T) {
 	}
 }
 
-// TestRaiseRecordsItsIndex expects the log index of the first raise to the current level, which tells old pins from new ones.
+// TestRaiseRecordsItsIndex expects the log index of the first raise to each level, which tells old pins and packages from new ones.
 func TestRaiseRecordsItsIndex(t *testing.T) {
 	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
-	if w.fsm.IsLegacy() || w.fsm.Raised() {
-		t.Errorf("at the previous level: IsLegacy = %t, Raised = %t, want neither", w.fsm.IsLegacy(), w.fsm.Raised())
+	previous := w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
+	if w.fsm.IsLegacy() || w.fsm.Raised() || !w.fsm.PredatesProtection(previous+100) {
+		t.Errorf("at the previous level: IsLegacy = %t, Raised = %t, want neither, and that every index predates the raise", w.fsm.IsLegacy(), w.fsm.Raised())
 	}
 	index := w.ok(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
-	if head, _ := raftfsm.HeadJSON(w.fsm); !w.fsm.Raised() || !strings.Contains(head, fmt.Sprintf(`"defaults_since":%d`, index)) {
-		t.Errorf("head = %s, want the log index %d of the raise", head, index)
+	if head, _ := raftfsm.HeadJSON(w.fsm); !strings.Contains(head, fmt.Sprintf(`"defaults_since":%d`, previous)) {
+		t.Errorf("head = %s, want the log index %d of the raise to level 20", head, previous)
+	}
+	if !w.fsm.Raised() || !w.fsm.PredatesProtection(index-1) || w.fsm.PredatesProtection(index) {
+		t.Errorf("the catalog does not record that it was raised at log index %d", index)
 	}
 }
 
-// TestRestrictAtBothLevels revokes a token in a restored catalog, which remembers its label only after the raise.
+// TestRestrictAtBothLevels revokes a token in a restored catalog, which remembers its label only from level 20 on.
 func TestRestrictAtBothLevels(t *testing.T) {
-	for _, level := range []int{raftfsm.PreviousFeature, raftfsm.MaxFeature} {
+	for _, level := range []int{levelBuilds, raftfsm.MaxFeature} {
 		w := newCluster(t)
 		w.ok(raftfsm.RaiseFeature{Level: level})
 		w.ok(raftfsm.PutToken{Token: token(1)})
@@ -200,7 +203,7 @@ func TestRestrictAtBothLevels(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := w.fsm.Token(dig(1))
-		if _, hasLabel := errors.AsType[*catalog.RevokedError](err); !errors.Is(err, catalog.ErrNotFound) || hasLabel != w.fsm.Raised() {
+		if _, hasLabel := errors.AsType[*catalog.RevokedError](err); !errors.Is(err, catalog.ErrNotFound) || hasLabel != (level > levelBuilds) {
 			t.Errorf("level %d: Token = %v, has the label: %t", level, err, hasLabel)
 		}
 	}

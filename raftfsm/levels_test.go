@@ -26,7 +26,7 @@ import (
 const levelsFile = "testdata/levels.txt"
 
 // releasedSum is the checksum of the released entries. Update it only for a release.
-const releasedSum = "a7d7b062ca30850f"
+const releasedSum = "a6d8e2edaabd102c"
 
 // A mark follows a name in levelsFile.
 type mark string

@@ -71,8 +71,6 @@ type UnpinOtherTags struct {
 	PinTags []string `json:"pin_tags"`
 }
 
-func (UnpinOtherTags) needsRaise() bool { return true }
-
 func (c UnpinOtherTags) apply(s *state) (any, error) {
 	if !slices.Equal(c.PinTags, s.head.Settings.PinPatterns()) {
 		return nil, fmt.Errorf("nothing was unpinned, because the tag patterns have changed: %w", catalog.ErrConflict)
@@ -105,7 +103,7 @@ func (c PinPackage) apply(s *state) (any, error) {
 // staysOutOfRelease reports whether an unpinned package that is pinned again does not return to its release. That is the case if the
 // release was given up, and the package's tag would pin other packages again.
 func (s *state) staysOutOfRelease(r *schema.PackageRow) bool {
-	if !s.raised() {
+	if s.legacy.pinKeepsUnpinned {
 		return !s.legacy.pinClearsUnpinned
 	}
 	if s.releaseOf(r).IsPinned() {
@@ -130,7 +128,7 @@ func (s *state) putRelease(version pins.Version, release catalog.PinnedRelease) 
 
 // storedPinIndex returns the log index of a pin as the current feature level stores it.
 func (s *state) storedPinIndex(index uint64) uint64 {
-	if !s.raised() {
+	if s.legacy.lacksPinIndexes {
 		return 0
 	}
 	return index
@@ -191,12 +189,12 @@ func (s *state) releaseOf(r *schema.PackageRow) catalog.PinnedRelease {
 }
 
 func (s *state) pinPolicy() pins.Policy {
-	return pins.Policy{Settings: s.withPinTags(s.head.Settings), Rule: s.pinRule(), Raised: s.head.DefaultsSince}
+	return pins.Policy{Settings: s.withPinTags(s.head.Settings), Rule: s.pinRule(), DefaultsSince: s.head.DefaultsSince}
 }
 
 // withPinTags returns settings with the default tag patterns of the current feature level.
 func (s *state) withPinTags(settings catalog.Settings) catalog.Settings {
-	if !s.raised() {
+	if s.legacy.pinsOnlyVersionTags {
 		return settings.AtLevel19()
 	}
 	return settings
@@ -206,7 +204,7 @@ func (s *state) pinRule() pins.Rule {
 	switch {
 	case s.legacy.leavesOutRebuilt:
 		return pins.Level18
-	case !s.raised():
+	case s.legacy.treatsTagsAlike:
 		return pins.Level19
 	}
 	return pins.Current

@@ -1,8 +1,6 @@
 package raftfsm_test
 
 import (
-	"testing"
-
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm"
 )
@@ -32,12 +30,4 @@ var samplesInheritance = []raftfsm.Command{
 	raftfsm.UnpinOtherTags{PinTags: []string{"release-*"}},
 	raftfsm.DetachRecords{Product: "game", Version: "1.0", Seen: 7, Checks: []string{"0123456789abcdef"}, OfVersion: true},
 	raftfsm.WithdrawDependencies{Product: "game", Version: "1.0", Dependencies: sampleDependencies, Seen: 7},
-}
-
-func TestInheritanceRequiresLevel(t *testing.T) {
-	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
-	for _, c := range samplesInheritance {
-		w.refuse(c, catalog.ErrConflict)
-	}
 }

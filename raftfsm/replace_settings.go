@@ -24,8 +24,6 @@ type ReplaceSettings struct {
 	Bucket      *SetBucket         `json:"bucket,omitempty"`
 }
 
-func (ReplaceSettings) needsRaise() bool { return true }
-
 func (c ReplaceSettings) apply(s *state) (any, error) {
 	settings, err := c.Settings.appliedTo(s.head.Clone().Settings)
 	if err != nil {

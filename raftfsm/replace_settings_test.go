@@ -23,8 +23,6 @@ var sampleReplaceSettings = raftfsm.ReplaceSettings{
 func TestReplaceSettings(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
-	w.refuse(sampleReplaceSettings, catalog.ErrConflict)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
 	w.ok(raftfsm.PutJobRule{ID: "gone", Rule: sampleReplaceSettings.PutRules[0].Rule})
 	before, _ := w.fsm.Revision(catalog.SectionAll)
 	for name, spoil := range map[string]func(*raftfsm.ReplaceSettings) error{

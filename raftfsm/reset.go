@@ -125,7 +125,7 @@ type Restrictions struct {
 // Restrict applies restrictions. Call it after ResetForNewCluster.
 func (f *FSM) Restrict(r Restrictions) error {
 	return f.edit(func(s *state) {
-		_, _ = RevokeTokens{Hashes: r.Tokens, KeepLabels: s.raised()}.apply(s) // is never refused
+		_, _ = s.revocation(r.Tokens).apply(s) // is never refused
 		for _, id := range r.Rules {
 			_, _ = RemoveJobRule{ID: id}.apply(s) // is refused only if there is no such rule
 		}

@@ -7,7 +7,7 @@ import "symkeep/internal/catalog"
 func (s *state) backUpSoon() {
 	b := &s.head.Bucket
 	isScheduled := b.Chain.DueAt > s.head.Clock
-	if s.raised() && b.Chained() && !isScheduled {
+	if !s.legacy.lacksSafetyBackups && b.Chained() && !isScheduled {
 		b.Chain.DueAt = s.head.Clock + catalog.ClusterTime(catalog.SafetyBackupDelay.Milliseconds())
 	}
 }

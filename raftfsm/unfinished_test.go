@@ -14,14 +14,6 @@ var samplesUnfinished = []raftfsm.Command{
 	raftfsm.DiscardPackage{Package: pkg(1), By: "ann", Reason: "wrong version"},
 }
 
-func TestUnfinishedPushesRequireLevel(t *testing.T) {
-	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
-	for _, c := range samplesUnfinished {
-		w.refuse(c, catalog.ErrConflict)
-	}
-}
-
 func TestBlankPackage(t *testing.T) {
 	w := newCluster(t)
 	w.ok(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})

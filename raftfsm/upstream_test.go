@@ -137,7 +137,7 @@ func TestPrivateNamesOfLargeCatalog(t *testing.T) {
 // TestAliasesOfLargeCatalog has more findings than the raise reads.
 func TestAliasesOfLargeCatalog(t *testing.T) {
 	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
+	w.ok(raftfsm.RaiseFeature{Level: levelBuilds})
 	w.commit(1, 1)
 	token := w.claim(1, node1)
 	const chunk = 500
@@ -154,8 +154,8 @@ func TestAliasesOfLargeCatalog(t *testing.T) {
 			t.Errorf("%s: BinariesNamed = %+v, %v, want the aliased files %v", when, got, err, files)
 		}
 	}
-	want("at the previous level")
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
+	want("at level 19")
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
 	want("after the raise")
 	w.close()
 	w.open()
@@ -186,7 +186,7 @@ func TestUpstreamsRestored(t *testing.T) {
 // TestBinariesNamed pushes a binary so often that the lookup index covers its name, and then purges it before and after the raise.
 func TestBinariesNamed(t *testing.T) {
 	w := newCluster(t)
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.PreviousFeature})
+	w.ok(raftfsm.RaiseFeature{Level: levelBuilds})
 	push := func(n int, name string) {
 		w.oneFile(n, "bin/"+name, catalog.KindPE, symid.PEKey(name, symid.CodeID{Timestamp: uint32(n)}))
 	}
@@ -215,8 +215,8 @@ func TestBinariesNamed(t *testing.T) {
 	}
 	w.ok(raftfsm.PurgePackage{Package: pkg(2), By: "ann"})
 	w.sweep(100)
-	want("early.pdb", false) // the previous level has no such rows
-	w.ok(raftfsm.RaiseFeature{Level: raftfsm.FeatureDefaults})
+	want("early.pdb", false) // level 19 has no such rows
+	w.ok(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
 	w.ok(raftfsm.PurgePackage{Package: pkg(1), By: "ann"})
 	w.sweep(100)
 	want("filter.pdb", true)

@@ -5,7 +5,7 @@
 # previous release, which the benchmarks compare with and the upgrade tests start from. Each commit is built only once.
 # Needs: git history, go.
 set -euo pipefail
-previous_release=7b5519f0
+previous_release=03494812
 
 cd "$(dirname "$0")/.."
 [ $# -le 1 ] || { sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2; exit 2; }

@@ -15,8 +15,8 @@ import (
 
 // Feature levels of a Cluster: it was upgraded, and nobody has raised the level.
 const (
-	oldLevel = 19
-	newLevel = 20
+	oldLevel = 20
+	newLevel = 21
 )
 
 // An office is what operators see and change. The member table starts with every

@@ -12,7 +12,7 @@ import (
 )
 
 // versionNumber is the semantic version of this source tree. It is defined only here: release scripts ask the built binary.
-const versionNumber = "0.7.0"
+const versionNumber = "0.8.0"
 
 // These variables can be set with the linker's -X flag.
 var (

@@ -152,7 +152,7 @@ type PackagesPage struct {
 	// DeletedSince repeats this filter of the query, so that a client notices if an older server ignores it.
 	DeletedSince time.Time `json:"deleted_since,omitzero"`
 
-	// KnowsFilters is set if the query HasNewFilters.
+	// KnowsFilters is set if the query HasNewFilters, because the CLI of the previous release expects that.
 	KnowsFilters bool `json:"knows_filters,omitempty"`
 
 	// ClosestProduct is set if the product in the query does not exist, and names the most similar one that does.
@@ -207,7 +207,7 @@ func (q PackagesQuery) Narrows() bool {
 		strings.TrimSpace(q.Search) != "" || !q.DeletedSince.IsZero() || q.HasNewFilters()
 }
 
-// HasNewFilters reports whether the query has a filter that the previous release ignores. Then check KnowsFilters in the response.
+// HasNewFilters reports whether the query has a filter that a response confirms with KnowsFilters.
 func (q PackagesQuery) HasNewFilters() bool {
 	return !q.UsedSince.IsZero() || !q.UnusedSince.IsZero() || q.Contains != "" || q.Pinned
 }

@@ -93,7 +93,7 @@ func (s Settings) WithoutOtherFormerTags() Settings {
 	return s
 }
 
-// AtLevel19 returns the settings with the default patterns of feature level 19, which the state machine uses until the raise.
+// AtLevel19 returns the settings with the default patterns of feature level 19, which the state machine needs to replay old logs.
 func (s Settings) AtLevel19() Settings {
 	if s.PinTags == nil {
 		s.PinTags = []string{VersionTags}

@@ -39,11 +39,7 @@ type KeysChange struct {
 
 // Join asks a member to add this node to the cluster, or to update its addresses.
 func (c *Client) Join(ctx context.Context, addr string, r JoinRequest) (JoinResponse, error) {
-	body := struct {
-		JoinRequest
-		Keys bool `json:"keys"` // without it, a leader of the previous release refuses to share the cluster key
-	}{r, true}
-	return post[JoinResponse](ctx, c.at(addr), "/peer/v1/join", body)
+	return post[JoinResponse](ctx, c.at(addr), "/peer/v1/join", r)
 }
 
 // Leave asks the leader to remove a member permanently.

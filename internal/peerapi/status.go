@@ -64,9 +64,8 @@ func (s Status) RowDigest(index uint64) string {
 
 // A CatalogHash is the digest of the rows after a log index. It is the same on every node.
 type CatalogHash struct {
-	Index   uint64 `json:"index"`
-	Hash    string `json:"hash"`              // hex
-	Content bool   `json:"content,omitempty"` // always true, because the previous release ignores the others
+	Index uint64 `json:"index"`
+	Hash  string `json:"hash"` // hex
 }
 
 // Check answers GET /peer/v1/check?ask=NODE. It describes the clock and the disk of a node, and its connections to other

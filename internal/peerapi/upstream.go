@@ -22,7 +22,7 @@ type UpstreamQuery struct {
 	NoSecrets bool `json:"no_secrets,omitempty"` // omit the upstreams with a secret; since feature level 12
 	NoOwn     bool `json:"no_own,omitempty"`     // omit the own upstreams; since feature level 14
 
-	// Anonymous narrows NoSecrets to the upstreams that need a token. The previous release ignores it, and so omits more.
+	// Anonymous omits the upstreams that need a token, and overrides NoSecrets.
 	Anonymous bool `json:"anonymous,omitempty"`
 }
 

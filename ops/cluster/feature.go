@@ -21,7 +21,7 @@ func featureCommand(env ops.Env) *cobra.Command {
 		Short: "show the cluster's feature level and the level that each node supports",
 		Long: "Show the cluster's feature level, which controls the features that nodes may use in the shared\n" +
 			"catalog. It lets old and new versions run together during a rolling upgrade. Afterwards, run\n" +
-			"`symkeep cluster feature raise` to enable the new features. Only data below level 19 is raised\n" +
+			"`symkeep cluster feature raise` to enable the new features. Only data below level 20 is raised\n" +
 			"automatically.",
 		Example: "  symkeep cluster feature",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -57,7 +57,9 @@ type Head struct {
 	ChangedAt uint64 `json:"changed_at,omitempty"` // log index of the last command that may outdate a deletion plan; feature level 17
 
 	DefaultsSince uint64 `json:"defaults_since,omitempty"` // log index of the raise to feature level 20
-	AliasScan     []byte `json:"alias_scan,omitempty"`     // key of the first finding from before that raise whose alias is not recorded yet
+
+	ProtectionSince uint64 `json:"protection_since,omitempty"` // log index of the raise to feature level 21
+	AliasScan       []byte `json:"alias_scan,omitempty"`       // key of the first finding from before that raise whose alias is not recorded yet
 
 	Members  []Member `json:"-"` // in the order of their numbers; stored in their own bucket
 	Departed int      `json:"-"` // members whose holder entries are not swept yet

@@ -52,7 +52,7 @@ func (k *KeptChecks) index() {
 	for _, c := range k.Checks {
 		id := c.ID()
 		hasRegularBuild := slices.ContainsFunc(c.Builds, func(build string) bool { return !isProposed[build] })
-		mayBeInheritedAlready := k.policy.PredatesRaise(c.Index) // older versions made no exception for pull requests
+		mayBeInheritedAlready := k.policy.PredatesDefaults(c.Index) // older versions made no exception for pull requests
 		k.ofPullRequests[id] = !hasRegularBuild && !mayBeInheritedAlready
 		if c.Detached || c.OwnBinariesOf() != "" {
 			continue

@@ -21,20 +21,15 @@ type Pins struct {
 
 // Pins returns the pins that result from the tag patterns in settings.
 func (views Views) Pins(settings catalog.Settings) *Pins {
-	policy := pins.Policy{Settings: settings, Rule: pins.Current, Raised: views.head().DefaultsSince}
+	policy := pins.Policy{Settings: settings, Rule: pins.Current, DefaultsSince: views.head().DefaultsSince}
 	return views.pinsUnder(policy)
 }
 
 // WatchedPins is like Pins, but ignores the tags that pin only because of an upgrade. Statuses and alarms use it, so that an upgrade
 // turns nothing red.
 func (views Views) WatchedPins(settings catalog.Settings) *Pins {
-	policy := pins.Policy{Settings: settings, Rule: pins.Watched, Raised: views.head().DefaultsSince}
+	policy := pins.Policy{Settings: settings, Rule: pins.Watched, DefaultsSince: views.head().DefaultsSince}
 	return views.pinsUnder(policy)
-}
-
-// PinsAtLevel19 returns the pins that the state machine knows below feature level 20.
-func (views Views) PinsAtLevel19() *Pins {
-	return views.pinsUnder(pins.Policy{Settings: views.head().Settings.AtLevel19(), Rule: pins.Level19})
 }
 
 func (views Views) pinsUnder(policy pins.Policy) *Pins {
@@ -148,5 +143,11 @@ func (views Views) HasFiles(id catalog.PackageID) (stored bool, err error) {
 // PredatesPins reports whether a log index is from before the cluster reached feature level 17.
 func (views Views) PredatesPins(index uint64) bool {
 	since := views.head().PinsSince
+	return since == 0 || index < since
+}
+
+// PredatesProtection reports whether a log index is from before the cluster reached feature level 21.
+func (views Views) PredatesProtection(index uint64) bool {
+	since := views.head().ProtectionSince
 	return since == 0 || index < since
 }

@@ -35,6 +35,13 @@ func (d Data) Answers() (answers []Answer) {
 		}
 		return answers
 	}
+	if d.Has("expect/forms") {
+		for line := range strings.Lines(d.read("expect/forms")) {
+			words := strings.Fields(line) // the SHA-256, the size, the path, and the forms in which the file is served
+			answers = append(answers, Answer{"debugger", "/" + words[2], words[0]})
+		}
+		return answers
+	}
 	for line := range strings.Lines(d.read("expect/answers")) {
 		words := strings.Fields(line)
 		if len(words) == 2 {

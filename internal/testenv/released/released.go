@@ -39,6 +39,7 @@ var All = []Release{
 	{"3a8b208", 17, threeNodes, "backup/catalog.bak"},
 	{"63f7b05", 18, threeNodes, "backup/catalog.bak"},
 	{"7b5519f", 19, threeNodes, "backup/catalog.bak"},
+	{"0349481", 20, threeNodes, "backup/catalog.bak"},
 }
 
 // Data is a copy of the files of a release, which a test may change.

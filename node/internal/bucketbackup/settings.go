@@ -169,9 +169,6 @@ func (s *Service) acceptDirectory(requested bucket.URL) (bucket.URL, error) {
 	if err := s.Link.Access.CheckWritable(requested); err != nil {
 		return requested, s.rejection(err)
 	}
-	if err := cluster.RequireRaised(s.Catalog); err != nil {
-		return requested, fmt.Errorf("a backup directory %w", err)
-	}
 	return s.Link.Access.Directory, nil
 }
 
@@ -189,7 +186,7 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 			err = s.checkUnneeded(ctx, b)
 		}
 		c := raftfsm.SetBucket{Number: b.Number, Replace: true, LoseFiles: r.LoseFiles}
-		if b.IsDirectory() && s.Catalog.Raised() {
+		if b.IsDirectory() {
 			c.Settings.RemovedDirectory = b.URL
 		}
 		return c, err

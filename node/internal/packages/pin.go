@@ -10,7 +10,6 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
 
@@ -21,29 +20,7 @@ func (s *Service) PinPackage(ctx context.Context, id catalog.PackageID, r api.De
 
 // UnpinPackage removes the mark of PinPackage, lifts the pin of the package's Git tag, and takes it out of its release.
 func (s *Service) UnpinPackage(ctx context.Context, id catalog.PackageID) error {
-	p, err := s.latestRow(ctx, id)
-	if err != nil {
-		return err
-	}
-	p.Pin = "" // so that only the pins of its tag and its release count
-	if err := s.checkUnpinHasEffect(p); err != nil {
-		return err
-	}
-	return s.change(ctx, raftfsm.PinPackage{Package: p.ID, By: changedBy(ctx, "")})
-}
-
-// checkUnpinHasEffect rejects a package with a pin that the state machine does not know before the raise, and therefore cannot lift.
-func (s *Service) checkUnpinHasEffect(p catalog.Package) error {
-	levelErr := cluster.RequireRaised(s.fsm)
-	if levelErr == nil {
-		return nil
-	}
-	pin, pinErr := s.fsm.Pins(s.fsm.Settings()).Of(p)
-	known, knownErr := s.fsm.PinsAtLevel19().Of(p)
-	if err := errors.Join(pinErr, knownErr); err != nil || pin == "" || known != "" {
-		return err
-	}
-	return fmt.Errorf("package %s: %s, and removing this pin %w", p.ID, pin, levelErr)
+	return s.change(ctx, raftfsm.PinPackage{Package: id, By: changedBy(ctx, "")})
 }
 
 // PinRelease pins a version, including its failed and future pushes. Its good and stuck packages also get their own pins, so that they

@@ -93,7 +93,7 @@ func TestCheck(t *testing.T) {
 		{"drained", func(in *inspection) { in.status.Nodes[2].Drain = &api.DrainProgress{Finished: true} }, ""},
 		{"catalogs", func(in *inspection) {
 			for i := range in.views {
-				in.views[i].status.Contents = []peerapi.CatalogHash{{Index: 9, Hash: fmt.Sprint("digest ", i/2), Content: true}}
+				in.views[i].status.Contents = []peerapi.CatalogHash{{Index: 9, Hash: fmt.Sprint("digest ", i/2)}}
 			}
 		}, "catalog error : differ at log index 9"},
 		{"no recipient", func(in *inspection) { in.settings.MailTo = nil }, "mail warning : no one is notified about alarms"},

@@ -237,9 +237,9 @@ func TestDifferentRows(t *testing.T) {
 	said := func(name string, digests ...peerapi.CatalogHash) peerapi.Status {
 		return peerapi.Status{Name: name, Contents: digests}
 	}
-	a := peerapi.CatalogHash{Index: 7, Hash: "x", Content: true}
-	b := peerapi.CatalogHash{Index: 7, Hash: "y", Content: true}
-	later := peerapi.CatalogHash{Index: 8, Hash: "y", Content: true}
+	a := peerapi.CatalogHash{Index: 7, Hash: "x"}
+	b := peerapi.CatalogHash{Index: 7, Hash: "y"}
+	later := peerapi.CatalogHash{Index: 8, Hash: "y"}
 	for _, tt := range []struct {
 		said []peerapi.Status
 		want string

@@ -109,7 +109,7 @@ const (
 	headInState = "Settings Bucket Upstreams PublicNames"
 	headRecords = `Schema AppliedIndex AppliedTerm LastCommand Hash ClusterID CreatedAt Feature Clock NextMember States Pending Histogram
 		FrozenUntil CheckedAt Tokens Limited OwnersSince UsesSince Rounds PrivateScan PinsSince ChangedAt DefaultsSince AliasScan
-		Members Departed Layout Kept Alarms`
+		ProtectionSince Members Departed Layout Kept Alarms`
 )
 
 // TestSectionsAreComplete fails if the catalog gets a section or a setting that a file can't save.

@@ -87,17 +87,7 @@ func (s *Service) PreviewSettings(ctx context.Context, r api.SettingsRequest) (a
 	if err != nil {
 		return api.SettingsChanges{}, err
 	}
-	if err := s.checkLevel(); err != nil && len(p.Changes) > 0 {
-		p.Warnings = append(p.Warnings, message(err))
-	}
 	return p.SettingsChanges, nil
-}
-
-func (s *Service) checkLevel() error {
-	if err := cluster.RequireRaised(s.Catalog); err != nil {
-		return fmt.Errorf("applying a settings file %w", err)
-	}
-	return nil
 }
 
 // ApplySettings makes the cluster match a file. It changes nothing if the file has a mistake, or an effect that r doesn't confirm.
@@ -131,9 +121,6 @@ func (s *Service) ApplySettings(ctx context.Context, r api.SettingsRequest) (api
 
 // prepare makes the last checks of a plan that is about to be committed. The bucket comes last, because its test claims it.
 func (s *Service) prepare(ctx context.Context, p *plan, r api.SettingsRequest) (err error) {
-	if err := s.checkLevel(); err != nil {
-		return err
-	}
 	if p.NeedConfirmation() && !r.Confirmed {
 		return fmt.Errorf("nothing was changed, because the file has effects that need a confirmation: "+
 			"review them with `symkeep settings apply --dry-run`, and add --yes: %w", catalog.ErrConflict)

@@ -88,9 +88,7 @@ func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Gra
 	if who.owner == nil {
 		return grant, who, refusal
 	}
-	if r.storesNames() {
-		*who.owner = who.owner.WithNames(claims.Names()...)
-	}
+	*who.owner = who.owner.WithNames(claims.Names()...)
 	if err := r.reviewTokens(ctx, *who.owner, oidc.LostRules(rules, issuer, claims, incomplete != nil)); err != nil {
 		return catalog.Grant{}, who, fmt.Errorf("cannot check your tokens; try again: %s: %w", catalog.Text(err), catalog.ErrUnavailable)
 	}

@@ -67,7 +67,7 @@ func (r *Registry) newJobToken(ctx context.Context, who holder, grant catalog.Gr
 		return api.TokenResponse{}, err
 	}
 	t := catalog.Token{Label: who.label, Grant: grant, Owner: who.owner}
-	if grant.Role == catalog.RoleOperator && r.cfg.Catalog.Raised() {
+	if grant.Role == catalog.RoleOperator {
 		t.LoginRules = who.login.Rules
 	}
 	return r.createToken(ctx, t, jobTokenLife.Milliseconds())
@@ -87,7 +87,7 @@ func LocksOut(t catalog.Token, old, next map[string]catalog.JobRule) bool {
 	if t.LoginRules != nil {
 		return removed > 0 && kept == 0
 	}
-	// A login from before the raise does not name its rules, so it may depend on any of them.
+	// A login from below feature level 20 does not name its rules, so it may depend on any of them.
 	isLogin := IsForJob(t) && (strings.HasPrefix(t.Label, jobLabel) || strings.HasPrefix(t.Label, catalog.LoginLabel))
 	return isLogin && removed > 0
 }

@@ -165,22 +165,3 @@ func TestRevokePersonalTokens(t *testing.T) {
 	o.create(ann, "request that was already authorized", 0, catalog.ErrConflict)
 	o.wantTokens("bob: c")
 }
-
-// TestReviewBeforeRaise expects that a login revokes tokens with commands that the previous version understands.
-func TestReviewBeforeRaise(t *testing.T) {
-	o := office{newRegistry(clustertest.NewAt(t, raftfsm.PreviousFeature)), t, oidctest.New(t)}
-	rule := o.allow(30, reader(false))
-	ann := o.signIn("1", "ann")
-	o.create(ann, "laptop", 0, nil)
-	renamed := *access.CallerOf(ann).Token.Owner
-	renamed.Name = "anna"
-	if err := o.reviewTokens(t.Context(), renamed, nil); err != nil {
-		t.Fatal(err)
-	}
-	o.wantTokens("ann: laptop")
-	renamed.Rules = nil
-	if err := o.reviewTokens(t.Context(), renamed, []string{rule.ID}); err != nil {
-		t.Fatal(err)
-	}
-	o.wantTokens()
-}

@@ -109,9 +109,6 @@ func (r *Registry) changeSettings(ctx context.Context, section catalog.Section, 
 	return err
 }
 
-// storesNames reports whether the catalog can store all names of a token's owner, and the labels of revoked tokens.
-func (r *Registry) storesNames() bool { return r.cfg.Catalog.Raised() }
-
 // proposeToAll commits a command, and returns when every member that can be reached has applied it.
 func (r *Registry) proposeToAll(ctx context.Context, cmd raftfsm.Command) error {
 	res, err := r.cfg.Cluster.Propose(ctx, cmd)

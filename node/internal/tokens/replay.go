@@ -119,7 +119,7 @@ func (r *Registry) revokeAgain(ctx context.Context, past *pastRevocations) error
 		return err
 	}
 	tokens = slices.DeleteFunc(tokens, func(t catalog.Token) bool { return !past.includes(t) })
-	if err := r.removeTokens(ctx, tokens, r.storesNames()); err != nil {
+	if err := r.removeTokens(ctx, tokens, true); err != nil {
 		return err
 	}
 	for _, t := range tokens {

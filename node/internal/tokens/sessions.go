@@ -50,7 +50,7 @@ func (r *Registry) reviewTokens(ctx context.Context, owner catalog.TokenOwner, l
 		switch {
 		case len(next.Rules) == 0:
 			revoked = append(revoked, t)
-		case r.storesNames() && !reflect.DeepEqual(next, *t.Owner):
+		case !reflect.DeepEqual(next, *t.Owner):
 			updates = append(updates, raftfsm.UpdateTokenOwner{Hash: t.Hash, Owner: next})
 		}
 	}

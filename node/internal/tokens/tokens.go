@@ -149,7 +149,7 @@ func (r *Registry) RevokeTokens(ctx context.Context, req api.RevokeRequest) (api
 
 // revoke removes tokens, and logs who did so.
 func (r *Registry) revoke(ctx context.Context, tokens []catalog.Token) error {
-	if err := r.removeTokens(ctx, tokens, r.storesNames()); err != nil {
+	if err := r.removeTokens(ctx, tokens, true); err != nil {
 		return err
 	}
 	for _, t := range tokens {

@@ -11,18 +11,19 @@ import (
 type Policy struct {
 	Settings catalog.Settings
 	Rule     Rule
-	Raised   uint64 // log index of the raise to feature level 20, or 0
+
+	DefaultsSince uint64 // log index of the raise to feature level 20, or 0
 }
 
-// raised returns the log index up to which the catalog has not stored when something was pinned. Such a pin counts as made then.
-func (pol Policy) raised() uint64 { return cmp.Or(pol.Raised, math.MaxUint64) }
+// indexedSince returns the log index up to which the catalog has not stored when something was pinned. Such a pin counts as made then.
+func (pol Policy) indexedSince() uint64 { return cmp.Or(pol.DefaultsSince, math.MaxUint64) }
 
-// PredatesRaise reports whether a log index is from before feature level 20.
-func (pol Policy) PredatesRaise(index uint64) bool { return index < pol.raised() }
+// PredatesDefaults reports whether a log index is from before feature level 20.
+func (pol Policy) PredatesDefaults(index uint64) bool { return index < pol.indexedSince() }
 
 // IsQuiet reports whether a package's tag pins it only because of an upgrade. That protects it, but must not change any status.
 func (pol Policy) IsQuiet(p catalog.Package) bool {
-	return pol.PredatesRaise(p.OpenedIndex) && pol.hasOtherTag(p)
+	return pol.PredatesDefaults(p.OpenedIndex) && pol.hasOtherTag(p)
 }
 
 // HasPinningTag is catalog.Settings.HasPinningTag under the Rule.
@@ -38,7 +39,7 @@ func (pol Policy) hasOtherTag(p catalog.Package) bool {
 // indexOfRelease returns catalog.PinnedRelease.Index. Further jobs and reruns of a tag are not new pins.
 func (pol Policy) indexOfRelease(record catalog.PinnedRelease, tagged []catalog.Package) (index uint64) {
 	if record.IsPinned() {
-		index = cmp.Or(record.Index, pol.raised())
+		index = cmp.Or(record.Index, pol.indexedSince())
 	}
 	type taggedBuild struct{ tag, build string }
 	seen := map[taggedBuild]bool{}
@@ -46,7 +47,7 @@ func (pol Policy) indexOfRelease(record catalog.PinnedRelease, tagged []catalog.
 		build := taggedBuild{p.Labels[catalog.LabelTag], p.Build()}
 		switch {
 		case pol.IsQuiet(p):
-			index = max(index, pol.raised())
+			index = max(index, pol.indexedSince())
 		case !seen[build]:
 			index = max(index, p.OpenedIndex)
 		}
@@ -63,10 +64,10 @@ func (pol Policy) PinIndex(p catalog.Package, release catalog.PinnedRelease) (in
 	}
 	repeatsPin := isMember && release.HasCommit(p.Commit()) // for example, after it was undeleted
 	if p.Pin != "" && !repeatsPin {
-		index = max(index, cmp.Or(p.PinIndex, pol.raised()))
+		index = max(index, cmp.Or(p.PinIndex, pol.indexedSince()))
 	}
 	isPinnedAlone := !isMember && pol.HasPinningTag(p)
-	hasOldTag := p.Labels[catalog.LabelTag] != "" && pol.PredatesRaise(p.OpenedIndex) // even a tag that pinned nothing inherited a check
+	hasOldTag := p.Labels[catalog.LabelTag] != "" && pol.PredatesDefaults(p.OpenedIndex) // even a tag that pinned nothing inherited a check
 	if p.State.Exists() && (hasOldTag || isPinnedAlone) {
 		index = max(index, p.OpenedIndex)
 	}

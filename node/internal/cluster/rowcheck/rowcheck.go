@@ -197,7 +197,7 @@ func (c *Check) askServers(ctx context.Context, servers []raft.Server) map[catal
 // Digests returns the digests of this node's rows, newest first.
 func (c *Check) Digests() (digests []peerapi.CatalogHash) {
 	for _, rows := range c.cfg.Catalog.Contents() {
-		digests = append(digests, peerapi.CatalogHash{Index: rows.Index, Hash: rows.Digest.String(), Content: true})
+		digests = append(digests, peerapi.CatalogHash{Index: rows.Index, Hash: rows.Digest.String()})
 	}
 	return digests
 }

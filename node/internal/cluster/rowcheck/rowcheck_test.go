@@ -17,7 +17,7 @@ import (
 // if the newest digests differ.
 func TestCompareDigests(t *testing.T) {
 	digest := func(index uint64, hash string) peerapi.CatalogHash {
-		return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
+		return peerapi.CatalogHash{Index: index, Hash: hash}
 	}
 	own := []peerapi.CatalogHash{digest(2000, "new"), digest(1000, "old")}
 	servers := []raft.Server{{ID: "self"}, {ID: "other"}}
@@ -65,7 +65,7 @@ func TestUndecidedForLimitedTime(t *testing.T) {
 func TestCompareDigest(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		digest := func(index uint64, hash string) peerapi.CatalogHash {
-			return peerapi.CatalogHash{Index: index, Hash: hash, Content: true}
+			return peerapi.CatalogHash{Index: index, Hash: hash}
 		}
 		own := digest(2000, "own")
 		other, older := digest(2000, "other"), digest(1000, "own")

@@ -24,7 +24,7 @@ var ErrMixing = fmt.Errorf("this version cannot run together with older nodes be
 
 func mixingError(older string, level int) error {
 	return fmt.Errorf("%w, and %s at level %d: stop all nodes, and then start them all with this version; "+
-		"or, to avoid downtime, upgrade them to 7b5519f0 first, and repeat `symkeep cluster feature raise` until level %d",
+		"or, to avoid downtime, run 03494812 on all of them first, and use `symkeep cluster feature raise` to reach level %d",
 		ErrMixing, older, level, raftfsm.PreviousFeature)
 }
 

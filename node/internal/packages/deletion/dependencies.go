@@ -31,9 +31,6 @@ func ForgetDependenciesOf(ctx context.Context, fsm *raftfsm.FSM, c cluster.Clien
 // forgetDependencies detaches and removes the records of a version that no package keeps. key is a catalog.VersionKey.
 func forgetDependencies(ctx context.Context, fsm *raftfsm.FSM, c cluster.Client, product, key string) error {
 	const maxSteps = 100
-	if !fsm.Raised() {
-		return nil
-	}
 	for range maxSteps {
 		s := sweep{fsm: fsm, product: product, version: key, seen: fsm.AppliedIndex()}
 		cmd, err := s.next()

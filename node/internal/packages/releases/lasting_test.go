@@ -74,7 +74,7 @@ func (w *world) play(t *testing.T, product, steps string) {
 			r, _ := w.CheckRelease(t.Context(), api.ReleaseRequest{Product: product, Version: rest})
 			q := api.AcceptRequest{Product: product, Version: rest}
 			q.AddGaps(r.Gaps)
-			if w.FSM.IsLegacy() { // old versions stored names without paths
+			if w.FSM.FeatureLevel() < 19 { // old versions stored names without paths
 				byName, _ := requestedAcceptances(q)
 				err = w.proposeAcceptances(t.Context(), raftfsm.ChangeAcceptances{Product: product}, byName)
 			} else {

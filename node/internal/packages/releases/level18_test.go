@@ -12,7 +12,7 @@ import (
 // leaves out a push from another checkout if the release has rebuilt all its binaries.
 func TestLevel18IsAppliedAsReleased(t *testing.T) {
 	const tagged = " tag=v1 HEAD=aaaaaaa, "
-	for _, level := range []int{18, raftfsm.PreviousFeature} {
+	for _, level := range []int{18, 19} {
 		w := newWorldWithPins(t, level)
 		for history, wasMember := range map[string]bool{
 			"1 good a" + tagged + "1 good a HEAD=bbbbbbb":                                  false,

@@ -76,7 +76,7 @@ func (p *pipeline) checkShipped(names []string) {
 	q := api.ReleaseRequest{Product: "game", Version: "1.0"}
 	for _, name := range names {
 		isEngine := strings.HasPrefix(name, "engine")
-		if !isEngine && p.fsm.IsLegacy() { // old versions didn't record a build's own binaries
+		if !isEngine && p.fsm.FeatureLevel() < 19 { // old versions didn't record a build's own binaries
 			continue
 		}
 		if isEngine && p.pushes[name] == "" {
@@ -117,7 +117,7 @@ const twoBuilds = "push app1, check app1 engine1, push app2, check app2 engine2,
 
 func TestWhatChecksKeep(t *testing.T) {
 	const both, later = "app1 app2 engine1 engine2", ", push app9, check app9 engine9"
-	const current, previous = raftfsm.MaxFeature, raftfsm.PreviousFeature
+	const current = raftfsm.MaxFeature
 	for _, tt := range []struct {
 		name, steps, kept string
 		level             int
@@ -141,11 +141,11 @@ func TestWhatChecksKeep(t *testing.T) {
 		{"library of another commit", "tag app2, push app1, push lib1, check app1 lib1 engine1, check app2 lib1 engine2", "engine2 lib1", current},
 		{"only the library is checked", "push lib1, tag app2, check lib1", "lib1", current},
 
-		{"tag before the raise", twoBuilds + "tag app3" + later, both, previous},
-		{"other tag before the raise", "push app1, check app1 engine1, tag app3 1.0, check app1 engine2", "app1 engine1 engine2", previous},
-		{"purged before the raise", "push app1, check app1 engine1, purge app1, tag app3", "engine1", previous},
-		{"pin of unknown age", "push app3, pin app3, push app1, check app1 engine1, raise" + later, "app1 app3 engine1", previous},
-		{"pull request that the old rule kept", "push app1, propose app2, check app2 engine2, tag app3, raise", "engine2", previous},
+		{"tag before the raise", twoBuilds + "tag app3" + later + ", raise", both, 19},
+		{"other tag before the raise", "push app1, check app1 engine1, tag app3 1.0, check app1 engine2, raise", "app1 engine1 engine2", 19},
+		{"purged before the raise", "push app1, check app1 engine1, purge app1, tag app3, raise", "engine1", 19},
+		{"pin of unknown age", "push app3, pin app3, push app1, check app1 engine1, raise" + later, "app1 app3 engine1", 19},
+		{"pull request that the old rule kept", "push app1, propose app2, check app2 engine2, tag app3, raise", "engine2", 19},
 		{"records of the whole version", twoBuilds + "tag app3" + later + ", raise", "engine1 engine2 engine9", 18},
 	} {
 		simulate(t, tt.name, func(t *testing.T) { newPipeline(t, tt.level, tt.steps).wantKept(tt.kept) })

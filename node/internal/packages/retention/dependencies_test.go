@@ -25,7 +25,7 @@ func (h *history) releases() *releases.Service {
 type recorder struct{ *clustertest.Cluster }
 
 func (r recorder) Propose(ctx context.Context, cmd raftfsm.Command) (raftfsm.Result, error) {
-	if record, ok := cmd.(raftfsm.RecordDependencies); ok && r.FSM.IsLegacy() {
+	if record, ok := cmd.(raftfsm.RecordDependencies); ok && r.FSM.FeatureLevel() < 19 {
 		record.Builds = nil
 		cmd = record
 	}

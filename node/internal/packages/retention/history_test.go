@@ -242,7 +242,7 @@ func (h *history) record(id catalog.PackageID, files []file) {
 		if h.withoutBuildIDKeys {
 			report.Files[no].Keys = slices.DeleteFunc(report.Files[no].Keys, func(k catalog.RankedKey) bool { return k.Key.Kind == symid.KindBuildID })
 		}
-		if h.fsm.IsLegacy() { // old versions stored only the message
+		if h.fsm.FeatureLevel() < 19 { // old versions stored only the message
 			for i := range report.Files[no].Findings {
 				f := &report.Files[no].Findings[i]
 				f.Facts, f.Links, f.MissingSources = catalog.FindingFacts{}, catalog.FindingLinks{}, ""

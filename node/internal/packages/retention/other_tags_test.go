@@ -73,7 +73,7 @@ func TestOtherTagsAreReported(t *testing.T) {
 // TestUpgradeTurnsNothingRed stores incomplete and partly deleted versions whose tags start to pin with the upgrade.
 func TestUpgradeTurnsNothingRed(t *testing.T) {
 	simulate(t, "upgrade", func(t *testing.T) {
-		h := newHistoryAt(t, raftfsm.PreviousFeature)
+		h := newHistoryAt(t, 19)
 		h.push("1.0", []string{"tag=1.0", "pr=7"}, truncated(t))
 		member, tagged := h.pushJob("1.1", ""), h.pushJob("1.1", "tag=1.1")
 		lost := h.pushJob("1.2", "tag=1.2")
@@ -86,7 +86,6 @@ func TestUpgradeTurnsNothingRed(t *testing.T) {
 		redBefore := h.redVersions()
 		h.passDays(20)
 		for _, step := range []func(){
-			func() {},
 			func() { h.c.Apply(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature}) },
 			func() { h.changeTags(false, catalog.DefaultPinTags...) },
 			func() { h.changeTags(false, "v*") },

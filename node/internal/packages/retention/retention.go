@@ -71,8 +71,8 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 			return nil, err
 		}
 		cmd := raftfsm.ChangeSettings{}
-		if r.PinTags != nil {
-			cmd.PinTags = s.firstPinTags(old, next)
+		if r.PinTags != nil && next.PinTags != nil {
+			cmd.PinTags = &next.PinTags
 		}
 		if r.Rules != nil {
 			cmd.Retention = &next.Retention
@@ -82,9 +82,11 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 	if err != nil {
 		return api.Retention{}, err
 	}
-	unpinned, err := s.finishPinTags(ctx, old, next, r.UnpinOtherTags)
-	if err != nil {
-		return api.Retention{}, err
+	var unpinned *api.TaggedPackages
+	if r.UnpinOtherTags {
+		if unpinned, err = s.unpinOtherTags(ctx, next); err != nil {
+			return api.Retention{}, err
+		}
 	}
 	audit.DescribeSetting(ctx, "the retention rules", rulesText(old), rulesText(next))
 	audit.DescribeSetting(ctx, "the pinned tags", pinTagsText(old), pinTagsText(next))
@@ -130,9 +132,6 @@ func (s *Service) Changed(settings catalog.Settings, r api.RetentionRequest) (ca
 		settings = settings.KeepingPinsOf(old, s.fsm.AppliedIndex()+1)
 	}
 	if r.UnpinOtherTags {
-		if err := cluster.RequireRaised(s.fsm); err != nil {
-			return settings, fmt.Errorf("unpinning other tags %w", err)
-		}
 		settings = settings.WithoutOtherFormerTags()
 	}
 	if r.Rules != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // An unfinished push is a gap in its version only if it promises binaries: see catalog.Package.IsBlank. This file records what that
-// needs. Before feature level 20, every listed file counts as a binary, and an upload counts only once its files are listed.
+// needs.
 
 // textExtensions belong to files that no debugger requests. Any other name may be that of a binary.
 var textExtensions = []string{".txt", ".md", ".log", ".csv", ".html", ".json", ".xml", ".yaml", ".yml", ".plist", ".pdf", ".png"}
@@ -27,7 +27,7 @@ func isRefusal(err error) bool { return errors.Is(err, catalog.ErrInvalid) }
 
 // markIncoming records that an upload has begun whose files are not listed yet, unless the package is a gap anyway.
 func (g *Ingester) markIncoming(ctx context.Context, p catalog.Package) (marked bool, err error) {
-	if !p.IsBlank() || !g.fsm.Raised() {
+	if !p.IsBlank() {
 		return false, nil
 	}
 	_, err = g.cluster.ProposeForAgent(ctx, raftfsm.MarkIncoming{Package: p.ID, Incoming: true})

@@ -114,7 +114,7 @@ func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error
 		ID: catalog.NewPackageID(fault.Now()), IdempotencyKey: r.IdempotencyKey,
 		Product: r.Product, Version: r.Version, Labels: r.Labels, Comment: r.Comment,
 		LeaseMillis: catalog.PackageLease.Milliseconds(), At: fault.Now().UTC(), Policy: policy.Ref(),
-		Origin: g.origin(ctx), Sources: g.sourceReport(ctx, r), Incoming: o.incoming && g.fsm.Raised(),
+		Origin: g.origin(ctx), Sources: g.sourceReport(ctx, r), Incoming: o.incoming,
 	}))
 	switch {
 	case err != nil && !policy.IsZero():
@@ -158,9 +158,6 @@ func (g *Ingester) origin(ctx context.Context) *catalog.Origin {
 
 // sourceReport returns what the package stores about its source files.
 func (g *Ingester) sourceReport(ctx context.Context, r api.OpenRequest) catalog.SourceReport {
-	if !g.fsm.Raised() {
-		return catalog.SourceReport{}
-	}
 	report, token := r.SourceReport, access.CallerOf(ctx).Token
 	report.PushOnly = report.Unchanged && !token.Hash.IsZero() && !token.MayDestroy(r.Product)
 	return report
@@ -182,7 +179,7 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		if len(cmd.Files) == 0 {
 			return nil
 		}
-		cmd.NoBinary = g.fsm.Raised() && !slices.ContainsFunc(cmd.Files, mayBeBinary)
+		cmd.NoBinary = !slices.ContainsFunc(cmd.Files, mayBeBinary)
 		v, _, err := cluster.Value[raftfsm.AddFilesValue](g.cluster.ProposeForAgent(ctx, cmd))
 		if err != nil {
 			return err

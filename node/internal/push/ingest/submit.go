@@ -50,7 +50,7 @@ func (g *Ingester) Submit(ctx context.Context, fill func(upload.Draft) (upload.D
 		return p.Package, err
 	}
 	err = g.whileRenewing(ctx, p.Package, func(ctx context.Context) error { return g.commitFiles(ctx, p.Package, d.files) })
-	if isRefusal(err) && g.fsm.Raised() {
+	if isRefusal(err) {
 		g.unmarkIncoming(ctx, p.Package)
 	}
 	if errors.Is(err, catalog.ErrConflict) {

@@ -126,7 +126,7 @@ func (s *Service) rememberFile(p plan, home catalog.NodeID, result peerapi.Upstr
 // askHome returns the result of the first home node that answers, and that has space for the file.
 func (s *Service) askHome(ctx context.Context, p plan, q peerapi.UpstreamQuery) (result peerapi.UpstreamResult, home catalog.NodeID) {
 	q.Asks, q.Index = p.asks(), s.cfg.Catalog.AppliedIndex()
-	q.NoSecrets, q.NoOwn, q.Anonymous = p.hidden.secrets || p.hidden.anonymous, p.hidden.own, p.hidden.anonymous
+	q.NoSecrets, q.NoOwn, q.Anonymous = p.hidden.secrets, p.hidden.own, p.hidden.anonymous
 	err := errors.New("the cluster has no members")
 	homes := s.homes(q.Key)
 	for i, m := range homes {

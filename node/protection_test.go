@@ -52,7 +52,7 @@ func TestFailedReleaseDownloads(t *testing.T) {
 		if _, page := g.get("/ui/packages/" + string(p.id)); !bytes.Contains(page, []byte("/files/0")) || bytes.Contains(page, []byte("/files/1")) {
 			t.Errorf("want a link to only the intact file: %s", page)
 		}
-		g.check(g.c.Unpin(t.Context(), p.id))
+		g.check(g.c.Unpin(t.Context(), p.id, api.DeleteRequest{}))
 		if status := download(catalog.RolePusher, "game", 0); status != http.StatusConflict {
 			t.Errorf("status without a pin = %d, want 409", status)
 		}
@@ -85,8 +85,13 @@ func TestPinNotes(t *testing.T) {
 
 // TestProtectedLibrary follows a library that a pinned release ships through the API and the package page.
 func TestProtectedLibrary(t *testing.T) {
+	t.Run("before the raise", func(t *testing.T) { testProtectedLibrary(t, raftfsm.PreviousFeature) })
+	t.Run("after the raise", func(t *testing.T) { testProtectedLibrary(t, raftfsm.MaxFeature) })
+}
+
+func testProtectedLibrary(t *testing.T, level int) {
 	memnet.Simulate(t, func(t *testing.T) {
-		s := startSimulation(t, 1, raftfsm.MaxFeature)
+		s := startSimulation(t, 1, level)
 		g, ctx := &gameTeam{releaseSimulation: s, rnd: s.rnd, tagPrefix: "v"}, t.Context()
 		older := g.push(&gamePush{}, "codec", "old", map[string]string{"pr": ""})
 		g.newRelease(nil)
@@ -102,9 +107,20 @@ func TestProtectedLibrary(t *testing.T) {
 		if _, page := g.get("/ui/packages/" + string(library.id)); !bytes.Contains(page, []byte(st.Protection.Reason)) {
 			t.Errorf("the package page lacks %q", st.Protection.Reason)
 		}
-		if err := g.c.Purge(ctx, library.id, api.DeleteRequest{UnlessProtected: true}); !errors.Is(err, catalog.ErrConflict) {
-			t.Errorf("purge from an outdated plan = %v, want a conflict", err)
+		wantRefusal := func(when string, r api.DeleteRequest) {
+			t.Helper()
+			for _, err := range []error{g.c.Delete(ctx, library.id, r), g.c.Purge(ctx, library.id, r)} {
+				if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "symkeep package unpin "+string(library.id)) {
+					t.Errorf("removal %s = %v, want a conflict that names the unpin", when, err)
+				}
+			}
 		}
+		byID, byFilter := api.DeleteRequest{}, api.DeleteRequest{UnlessProtected: true}
+		wantRefusal("by ID", byID)
+		g.check(g.c.Unpin(ctx, library.id, byFilter))
+		wantRefusal("by ID after an unpin by filter", byID)
+		g.check(g.c.Unpin(ctx, library.id, byID))
+		wantRefusal("by filter after an unpin", byFilter)
 		plan, err = g.c.PlanPackages(ctx, api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{library.id}})
 		if err != nil || len(plan.Packages) != 1 || len(plan.Overridden) != 1 || len(plan.Overridden[0].Releases) != 1 {
 			t.Errorf("plan by ID = %+v, %v, want it to name one release", plan, err)

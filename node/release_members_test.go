@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/raftfsm"
 )
 
 // A deskTeam keeps a version number on its main branch before and after the tag. Two parallel jobs build each commit, and a release
@@ -188,7 +189,10 @@ func (d *deskTeam) maintain(r *deskRelease) {
 		}
 		job.state = jobWaived
 	case job.state == jobGood && name == "helper" && !job.restored:
-		d.check(d.c.Delete(d.t.Context(), job.id, api.DeleteRequest{By: "test"}))
+		if err := d.c.Delete(d.t.Context(), job.id, api.DeleteRequest{By: "test"}); !errors.Is(err, catalog.ErrConflict) {
+			d.violate(membersServed, "deleting %s by ID returned %v", job.id, err)
+		}
+		d.commitAll(raftfsm.DeletePackage{Package: job.id, By: "test"}) // as a node of the previous release does
 		job.state = jobDeleted
 		d.verify()
 		d.check(d.c.Undelete(d.t.Context(), job.id))

@@ -29,7 +29,7 @@ func TestPinsBeforeTheRaise(t *testing.T) {
 
 		tagged, _ := s.pushBinaries("shop", "2.0", map[string]string{catalog.LabelTag: "2.0"}, "shop")
 		wantConflict("deleting a tagged package", s.c.Delete(ctx, tagged, api.DeleteRequest{}))
-		s.check(s.c.Unpin(ctx, tagged))
+		s.check(s.c.Unpin(ctx, tagged, api.DeleteRequest{}))
 		s.check(s.c.Delete(ctx, tagged, api.DeleteRequest{}))
 	})
 }

@@ -43,6 +43,7 @@ type gamePush struct {
 	needs  *gamePush // has the debug information for a stripped binary of this push
 
 	failed, ownPin bool
+	removable      bool // it was unpinned by its ID
 	purged         bool // by ID
 	deletedWeek    int  // by ID
 	protectedWeek  int  // the last week in which it was protected, or else the week of its push
@@ -189,31 +190,32 @@ func (g *gameTeam) pickPush(r *gameRelease) *gamePush {
 	return r.members[g.rnd.IntN(len(r.members))]
 }
 
-// removed reports whether a removal by ID has succeeded, which it must unless the package has its own pin.
-func (g *gameTeam) removed(p *gamePush, err error) bool {
-	if p.ownPin != errors.Is(err, catalog.ErrConflict) {
-		g.violate(membersServed, "removing %s by ID returned %v, and it has its own pin: %t", p.id, err, p.ownPin)
+// removeByID expects a refusal if the package is protected. As for a leaked secret, it then unpins the package and tries again.
+func (g *gameTeam) removeByID(r *gameRelease, p *gamePush, remove func(context.Context, catalog.PackageID, api.DeleteRequest) error) {
+	ctx := g.t.Context()
+	mustRefuse := g.protected()[p] && !p.removable
+	err := remove(ctx, p.id, api.DeleteRequest{})
+	if mustRefuse != errors.Is(err, catalog.ErrConflict) {
+		g.violate(membersServed, "removing %s by ID returned %v, and it is protected: %t", p.id, err, mustRefuse)
 	}
-	return err == nil
+	if err != nil {
+		g.check(g.c.Unpin(ctx, p.id, api.DeleteRequest{}))
+		g.check(remove(ctx, p.id, api.DeleteRequest{}))
+	}
+	p.ownPin, p.removable = false, true
+	r.remove(p)
 }
 
 func (g *gameTeam) deleteByID(r *gameRelease) {
 	p := g.pickPush(r)
-	if !g.removed(p, g.c.Delete(g.t.Context(), p.id, api.DeleteRequest{})) {
-		return
-	}
+	g.removeByID(r, p, g.c.Delete)
 	p.deletedWeek = g.week
-	if p.failed {
-		r.remove(p)
-	}
 }
 
 func (g *gameTeam) purgeByID(r *gameRelease) {
 	p := g.pickPush(r)
-	if g.removed(p, g.c.Purge(g.t.Context(), p.id, api.DeleteRequest{})) {
-		p.purged = true
-		r.remove(p)
-	}
+	g.removeByID(r, p, g.c.Purge)
+	p.purged = true
 }
 
 func (r *gameRelease) remove(p *gamePush) {
@@ -223,7 +225,7 @@ func (r *gameRelease) remove(p *gamePush) {
 // unpin unpins some or all packages of a release.
 func (g *gameTeam) unpin(r *gameRelease) {
 	for _, p := range slices.Clone(r.members[g.rnd.IntN(len(r.members)):]) {
-		g.check(g.c.Unpin(g.t.Context(), p.id))
+		g.check(g.c.Unpin(g.t.Context(), p.id, api.DeleteRequest{UnlessProtected: true}))
 		p.ownPin = false
 		r.remove(p)
 	}
@@ -248,7 +250,7 @@ func (g *gameTeam) restoreDeleted() {
 		if err := g.c.Undelete(g.t.Context(), p.id); err != nil {
 			g.violate(trashKept, "restoring %s returned %v", p.id, err)
 		}
-		p.deletedWeek, p.ownPin = 0, true
+		p.deletedWeek, p.ownPin, p.removable = 0, true, false
 	}
 }
 

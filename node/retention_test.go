@@ -143,7 +143,7 @@ func TestReleaseNeedsNightly(t *testing.T) {
 				t.Errorf("deletion of the release = %v, want ErrConflict", err)
 			}
 		}
-		if err := errors.Join(n.c.Unpin(ctx, release), n.c.Purge(ctx, release, api.DeleteRequest{})); err != nil {
+		if err := errors.Join(n.c.Unpin(ctx, release, api.DeleteRequest{}), n.c.Purge(ctx, release, api.DeleteRequest{})); err != nil {
 			t.Errorf("purge after unpin = %v", err)
 		}
 	})

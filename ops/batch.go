@@ -46,7 +46,6 @@ func (b *batch) carryOut(ctx context.Context, plan api.PackagesPlan, targeted bo
 	if err := printPlan(b.env, b.what, plan, notes...); err != nil {
 		return err
 	}
-	b.reason.UnlessProtected = b.what.Deletes()
 	b.skipped = plan.Pinned
 	if len(plan.Packages) > 0 {
 		if err := b.confirm(ctx, plan); err != nil {
@@ -65,7 +64,7 @@ func (b *batch) carryOut(ctx context.Context, plan api.PackagesPlan, targeted bo
 
 // becameProtected reports whether a deletion was rejected because the package has been protected since the plan was made.
 func (b *batch) becameProtected(ctx context.Context, id catalog.PackageID, rejection error) bool {
-	if !b.reason.UnlessProtected || !errors.Is(rejection, catalog.ErrConflict) {
+	if !b.what.Deletes() || !errors.Is(rejection, catalog.ErrConflict) {
 		return false
 	}
 	st, err := Send(ctx, &b.Servers, (*api.Client).PackageDetails, id)
@@ -125,12 +124,28 @@ func (b *batch) named(ctx context.Context, args []string) error {
 			return err
 		}
 	}
+	if b.what == api.ChangeUnpin {
+		return b.warnOfReleases(ctx, ids)
+	}
+	return nil
+}
+
+// warnOfReleases names the pinned releases that lose files if packages are removed, now that they are unpinned.
+func (b *batch) warnOfReleases(ctx context.Context, ids []catalog.PackageID) error {
+	plan, err := sendLong(ctx, &b.Servers, (*api.Client).PlanPackages, api.PlanRequest{Change: api.ChangePurge, Packages: ids})
+	if err != nil {
+		return fmt.Errorf("the packages are unpinned, but it is unknown which releases need them: %w", err)
+	}
+	for _, p := range plan.Overridden {
+		render.Wrap(b.env.Stderr, "warning: ", fmt.Sprintf("package %s can now be deleted or purged by its ID, which takes files from %s", p.Package, render.PinnedReleases(p)))
+	}
 	return nil
 }
 
 // selected changes the packages of a plan. It goes on after a package that cannot be changed, and ends if no server can be
 // reached. A second call of the command changes the rest.
 func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
+	b.reason.UnlessProtected = b.what.Deletes() || b.what == api.ChangeUnpin
 	changed, failed := 0, 0
 	defer func() {
 		if !b.json {
@@ -161,7 +176,7 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 func (b *batch) one(ctx context.Context, id catalog.PackageID) error {
 	var st api.PackageStatus
 	do := b.Do
-	if b.reason.UnlessProtected { // the server makes a plan for the package
+	if b.what.Deletes() { // the server makes a plan for the package
 		do = b.doLong
 	}
 	err := do(ctx, func(ctx context.Context, c *api.Client) (err error) {

@@ -30,20 +30,22 @@ var changeHelp = map[api.Change]string{
 		"restore them for 14 days with `symkeep package undelete`. Their disk space is freed after about\n" +
 		"16 days.\n\n" +
 		"Select packages by ID, by product and version, or with filters. Except with IDs, the command does\n" +
-		"a dry run unless you pass --yes, and skips the packages that a pinned release needs. A package\n" +
-		"with its own pin or pinning tag must be unpinned first.",
+		"a dry run unless you pass --yes, and skips the packages that a pinned release needs. To delete\n" +
+		"one of those by its ID, first run `symkeep package unpin ID`.",
 	api.ChangePurge: "Erase packages immediately, for example because they contain a secret. This cannot be undone.\n" +
 		"Files that other packages also contain are kept, and the command names those packages.\n\n" +
 		"Select packages by ID, by product and version, or with filters. In a terminal, the command asks\n" +
 		"for confirmation. In a script, purging without IDs is a dry run unless you pass --yes.\n\n" +
-		"Only a purge by ID erases a package that a pinned release needs. If a purge by version, with\n" +
-		"--since, or by product alone skips such a package, the exit status is 1.",
+		"To erase a package that a pinned release needs, run `symkeep package unpin ID`, and purge it by its\n" +
+		"ID. If a purge by version, with --since, or by product alone skips one, the exit status is 1.",
 	api.ChangePin: "Protect packages from retention rules and accidental deletion. Pin every release that you ship.\n" +
 		"PRODUCT VERSION pins the whole release, including its failed and later pushes. IDs and filters\n" +
 		"pin only the selected packages.",
 	api.ChangeUnpin: "Remove the protection from pinned packages, including those pinned by a Git tag. Retention rules\n" +
 		"then apply to them again. PRODUCT VERSION unpins the whole release. IDs and filters take only the\n" +
-		"selected packages out of their release.",
+		"selected packages out of their release.\n\n" +
+		"A package that you unpin by its ID can then be deleted or purged by its ID, even if a release\n" +
+		"needs it. The command names those releases. Retention and filters still keep what they need.",
 	api.ChangeUndelete: "Restore packages that were deleted in the last 14 days. Select them by ID, by product and version,\n" +
 		"or with filters. Purged packages cannot be restored. If the cluster has retention rules, restored\n" +
 		"packages are pinned so that the rules do not delete them again.",
@@ -66,7 +68,7 @@ func packagePin(env Env) *cobra.Command {
 
 func packageUnpin(env Env) *cobra.Command {
 	return changeCommand(env, api.ChangeUnpin, "allow pinned packages to be deleted again",
-		[2]string{"", "--product app --version '1.*'"}, withoutReason((*api.Client).Unpin))
+		[2]string{"", "--product app --version '1.*'"}, (*api.Client).Unpin)
 }
 
 func packageUndelete(env Env) *cobra.Command {

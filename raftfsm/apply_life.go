@@ -25,19 +25,14 @@ func (c DeletePackage) apply(s *state) (any, error) {
 	if err := s.checkPlanned(c.Package, c.Planned); err != nil {
 		return nil, err
 	}
-	switch r.State {
-	case catalog.StateTrashed, catalog.StatePurged:
+	if r.State == catalog.StateTrashed || r.State == catalog.StatePurged {
 		return nil, nil
-	case catalog.StateGood, catalog.StateFailed, catalog.StateStuck:
-		if err := catalog.CheckUnpinned(r.ID, s.ownPin(r)); err != nil {
-			return nil, err
-		}
-	case catalog.StateOpen:
-		left := time.Duration(max(0, r.Lease-s.head.Clock)) * time.Millisecond
-		return nil, fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`: %[3]w",
-			c.Package, left.Round(time.Second), catalog.ErrConflict)
-	default:
-		return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be deleted: %w", c.Package, r.State, catalog.ErrConflict)
+	}
+	if err := CheckDeletable(r.Package, s.head.Clock); err != nil {
+		return nil, err
+	}
+	if err := catalog.CheckUnpinned(r.ID, s.ownPin(r)); err != nil {
+		return nil, err
 	}
 	if !s.legacy.lacksDeletionFacts {
 		// No user has chosen a package that a rule deletes, so a release that is pinned later still includes it.
@@ -53,6 +48,19 @@ func (c DeletePackage) apply(s *state) (any, error) {
 		s.notifyStatus(r, c.At)
 	}
 	return nil, nil
+}
+
+// CheckDeletable returns an error that wraps catalog.ErrConflict if a package is an unfinished push, or is being validated.
+func CheckDeletable(p catalog.Package, now catalog.ClusterTime) error {
+	switch p.State {
+	case catalog.StateGood, catalog.StateFailed, catalog.StateStuck, catalog.StateTrashed, catalog.StatePurged:
+		return nil
+	case catalog.StateOpen:
+		left := time.Duration(max(0, p.Lease-now)) * time.Millisecond
+		return fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`: %[3]w",
+			p.ID, left.Round(time.Second), catalog.ErrConflict)
+	}
+	return fmt.Errorf("package %s is %s; only good, failed or stuck packages can be deleted: %w", p.ID, p.State, catalog.ErrConflict)
 }
 
 func (c DiscardPackage) apply(s *state) (any, error) {
@@ -160,6 +168,7 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 	r.State, r.Previous, r.TrashedAt = r.Previous, "", 0
 	r.Reason, r.PreviousReason = r.PreviousReason, ""
 	r.DeletedAt, r.StaysInRelease, r.Overdue = time.Time{}, false, false
+	r.RemovableIndex = 0
 	s.putPackage(r)
 	s.emitPackage(PackageUndeleted, r.ID)
 	s.notifyStatus(r, time.Time{})

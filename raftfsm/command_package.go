@@ -126,7 +126,11 @@ type PinPackage struct {
 	Pinned  bool              `json:"pinned"`
 	By      string            `json:"by,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
+
+	Removable bool `json:"removable,omitempty"` // an unpin sets catalog.Package.RemovableIndex, which is otherwise cleared; level 21
 }
+
+func (c PinPackage) needsRaise() bool { return c.Removable }
 
 // PurgePackage ends a package that DeletePackage would trash, or has: it cannot be undeleted. The Sweep commands that
 // follow take back its references.

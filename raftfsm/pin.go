@@ -90,14 +90,29 @@ func (c PinPackage) apply(s *state) (any, error) {
 	}
 	if !c.Pinned {
 		s.unpin(r)
+		s.setRemovable(r, c.Removable && r.State.Exists())
 		return nil, nil
 	}
 	if !r.State.Decided() {
 		return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be pinned: %w", c.Package, r.State, catalog.ErrConflict)
 	}
 	s.setPin(r, who("pinned", c.By, c.Reason), r.Unpinned && s.staysOutOfRelease(r))
+	s.setRemovable(r, false)
 	s.backUpSoon()
 	return nil, nil
+}
+
+func (s *state) setRemovable(r *schema.PackageRow, removable bool) {
+	var index uint64
+	if removable {
+		index = s.index
+	}
+	if r.RemovableIndex == index {
+		return
+	}
+	r.RemovableIndex = index
+	s.putPackage(r)
+	s.emitPackage(PackagePinned, r.ID)
 }
 
 // staysOutOfRelease reports whether an unpinned package that is pinned again does not return to its release. That is the case if the

@@ -106,7 +106,7 @@ func TestCalls(t *testing.T) {
 		{`transfer "n2"`, func() (any, error) { return nil, c.TransferLeader(ctx, api.NodeRequest{Node: "n2"}) }},
 		{"check", func() (any, error) { return c.Check(ctx) }},
 		{"pin " + string(packageID) + ` "release"`, func() (any, error) { return nil, c.Pin(ctx, packageID, api.DeleteRequest{Reason: "release"}) }},
-		{"unpin " + string(packageID), func() (any, error) { return nil, c.Unpin(ctx, packageID) }},
+		{"unpin " + string(packageID), func() (any, error) { return nil, c.Unpin(ctx, packageID, api.DeleteRequest{}) }},
 		{"purge " + string(packageID) + ` "secret"`, func() (any, error) { return nil, c.Purge(ctx, packageID, api.DeleteRequest{Reason: "secret"}) }},
 		{"plan delete app* 5", func() (any, error) {
 			return c.PlanPackages(ctx, api.PlanRequest{Change: api.ChangeDelete, Query: api.PackagesQuery{Product: "app*", LargerThan: 5}})

@@ -16,7 +16,7 @@ import (
 // unpinPages answers each request with the result of a change.
 func unpinPages(c *api.Client) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := c.Unpin(r.Context(), packageID); err != nil {
+		if err := c.Unpin(r.Context(), packageID, api.DeleteRequest{}); err != nil {
 			w.WriteHeader(http.StatusForbidden)
 			_, _ = io.WriteString(w, err.Error())
 		}

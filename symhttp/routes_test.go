@@ -29,7 +29,7 @@ POST /api/v1/packages/*/delete            pusher    body
 POST /api/v1/packages/*/purge             pusher    body
 POST /api/v1/packages/*/discard           pusher    body
 POST /api/v1/packages/*/pin               pusher    body
-POST /api/v1/packages/*/unpin             pusher    request
+POST /api/v1/packages/*/unpin             pusher    body
 POST /api/v1/packages/*/undelete          pusher    request
 POST /api/v1/packages/*/retry             pusher    request
 POST /api/v1/releases/check               reader    refusal

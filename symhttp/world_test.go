@@ -521,7 +521,7 @@ func (w *world) PinPackage(_ context.Context, id catalog.PackageID, r api.Delete
 	return w.called("pin %s %q", id, r.Reason)
 }
 
-func (w *world) UnpinPackage(_ context.Context, id catalog.PackageID) error {
+func (w *world) UnpinPackage(_ context.Context, id catalog.PackageID, _ api.DeleteRequest) error {
 	return w.called("unpin %s", id)
 }
 

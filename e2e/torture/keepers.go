@@ -15,7 +15,7 @@ func (c *client) remove(ctx context.Context, p *pkg) ending {
 	_, end := c.try(ctx, p, stepDelete, func(ctx context.Context, at *api.Client) (answer, error) {
 		id, request := c.ledger.identity(p), api.DeleteRequest{By: "torture"}
 		err := at.Delete(ctx, id, request)
-		if isPinned(err) && at.Unpin(ctx, id) == nil {
+		if isPinned(err) && at.Unpin(ctx, id, api.DeleteRequest{}) == nil {
 			err = at.Delete(ctx, id, request)
 		}
 		return answer{}, err
@@ -25,7 +25,9 @@ func (c *client) remove(ctx context.Context, p *pkg) ending {
 }
 
 // isPinned reports whether a pin has prevented a delete. In a cluster with retention rules, an undelete pins its package.
-func isPinned(err error) bool { return err != nil && strings.Contains(err.Error(), "unpin it first") }
+func isPinned(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "symkeep package unpin")
+}
 
 // restore undeletes a package once.
 func (c *client) restore(ctx context.Context, p *pkg) ending {

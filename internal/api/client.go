@@ -189,8 +189,8 @@ func (c *Client) Pin(ctx context.Context, id catalog.PackageID, r DeleteRequest)
 }
 
 // Unpin lets a package be deleted again.
-func (c *Client) Unpin(ctx context.Context, id catalog.PackageID) error {
-	_, err := c.call(ctx, "POST", packagePath(id, "/unpin"), nil, nil)
+func (c *Client) Unpin(ctx context.Context, id catalog.PackageID, r DeleteRequest) error {
+	_, err := c.call(ctx, "POST", packagePath(id, "/unpin"), r, nil)
 	return err
 }
 

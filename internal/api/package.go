@@ -217,8 +217,8 @@ type DeleteRequest struct {
 	By     string `json:"by,omitempty"`
 	Reason string `json:"reason,omitempty"` // recorded with the package
 
-	// UnlessProtected makes a deletion or purge fail with a conflict if the package is protected in any way. Set it for packages that
-	// a filter has selected, because one may have been pinned since.
+	// UnlessProtected says that a filter has chosen the package. A deletion or purge then fails with a conflict if a release needs the
+	// package, even if it was unpinned. An unpin then doesn't allow such a removal by ID either.
 	UnlessProtected bool `json:"unless_protected,omitempty"`
 }
 

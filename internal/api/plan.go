@@ -60,7 +60,7 @@ type PlanRequest struct {
 	Listed   int                 `json:"listed,omitempty"` // bounds the lists with details in the plan; 0 means PlannedListed
 }
 
-// ByID reports whether the user has chosen each package, so that a deletion skips only those with their own pin.
+// ByID reports whether the user has chosen each package, so that a deletion does not skip those that were unpinned by their IDs.
 func (r PlanRequest) ByID() bool {
 	return len(r.Packages) > 0 && r.Query.Product == "" && !r.Query.Narrows()
 }
@@ -108,7 +108,7 @@ type PackagesPlan struct {
 	Harmed int    `json:"harmed,omitempty"` // good packages that stay, and would lose a file that they need
 	Losses []Loss `json:"losses,omitempty"` // the first PlanRequest.Listed of them
 
-	Overridden []Protection `json:"overridden,omitempty"` // protected packages that are deleted anyway, because they were named by ID
+	Overridden []Protection `json:"overridden,omitempty"` // packages that pinned releases lose, because they were unpinned and named by ID
 
 	// BuiltBefore repeats this filter of the query, so that a client notices if a former version ignores it.
 	BuiltBefore time.Time `json:"built_before,omitzero"`

@@ -6,13 +6,15 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// A Protection says why retention and filters keep a package.
+// A Protection says why a package cannot be removed.
 type Protection struct {
 	Package  catalog.PackageID `json:"package"`
 	Reason   string            `json:"reason"`            // such as "kept because game 1.0 ships libengine.so"
 	Releases []string          `json:"releases"`          // that need the package, such as "game 1.0"
-	OwnPin   bool              `json:"own_pin,omitempty"` // it cannot even be deleted by ID
+	OwnPin   bool              `json:"own_pin,omitempty"` // it has a manual pin or a pinning tag
 	Held     bool              `json:"held,omitempty"`    // the trash keeps it for as long as a release needs it
+
+	Removable bool `json:"removable,omitempty"` // it was unpinned by its ID, so it can be deleted or purged by its ID
 }
 
 // PackageDetails returns the state of a package with its platforms, its protection and its failure state, for which the server reads its files.

@@ -198,6 +198,10 @@ type Package struct {
 
 	PinIndex uint64 `json:"pin_index,omitempty"` // log index of a manual pin; since feature level 20
 
+	// RemovableIndex is the log index at which a user unpinned the package by its ID. It may then be deleted or purged by its ID, although
+	// the releases of that time need it. Since feature level 21.
+	RemovableIndex uint64 `json:"removable_index,omitempty"`
+
 	// These describe an open or expired package, since feature level 20. See IsBlank.
 	NoBinary  bool `json:"no_binary,omitempty"` // none of the listed files can be a binary or a debug file
 	Incoming  bool `json:"incoming,omitempty"`  // an upload has begun whose files are not listed yet, such as an archive

@@ -34,7 +34,7 @@ type PinKind string
 const (
 	PinManual  PinKind = "manual"  // lasts until the package is unpinned
 	PinTag     PinKind = "tag"     // the package's own Git tag
-	PinRelease PinKind = "release" // the package is part of a pinned release, but can still be deleted by its ID
+	PinRelease PinKind = "release" // the package is part of a pinned release
 )
 
 // PinOf describes a package's own pin: who pinned it, or which Git tag pins it. A package without one may still be part of a

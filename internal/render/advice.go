@@ -47,6 +47,7 @@ var (
 	AdviceUnpinDelete  = newAdvice("run `symkeep package unpin %s` and then `symkeep package delete %s` with the pusher role",
 		"click Unpin and then Delete on the package's page, which needs the pusher role")
 	AdviceDelete       = newAdvice("run `symkeep package delete %s` with the pusher role", "click Delete on the package's page, which needs the pusher role")
+	adviceUnpinFirst   = newAdvice("to remove it anyway, first run `symkeep package unpin %s`", "to remove it anyway, first click Unpin on its page")
 	AdviceUnpinRelease = newAdvice("the whole version, run `symkeep package unpin %s`", "the whole version, click Unpin at the top of this page")
 	AdviceDiscard      = newAdvice("run `symkeep package discard %s`", "click Discard on the package's page")
 	AdviceIgnore       = newAdvice("use `--ignore %s`", "enter `${1}` in the Ignore field below")

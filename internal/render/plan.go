@@ -105,15 +105,20 @@ func Losses(change api.Change, p api.PackagesPlan) (lines []string) {
 }
 
 func overriddenLine(change api.Change, p api.Protection) string {
-	line := fmt.Sprintf("package %s is protected (%s), and removing it affects %s", p.Package, p.Reason, FirstOf(p.Releases, plannedLines))
-	switch {
-	case change == api.ChangePurge:
-		return line + "; a purge erases it anyway"
-	case p.Held:
+	line := fmt.Sprintf("removing package %s takes files from %s", p.Package, PinnedReleases(p))
+	if change == api.ChangeDelete && p.Held {
 		return line + "; for as long as a release needs it, it stays in the trash and raises an alarm"
 	}
-	return line + "; you can restore it for 14 days"
+	return line
 }
+
+// ProtectedError returns the refusal to remove a protected package. It wraps catalog.ErrConflict.
+func ProtectedError(id catalog.PackageID, reason string) error {
+	return fmt.Errorf("package %s is protected (%s); %s: %w", id, reason, adviceUnpinFirst.Text(string(id)), catalog.ErrConflict)
+}
+
+// PinnedReleases names the releases that lose files with a package.
+func PinnedReleases(p api.Protection) string { return FirstOf(p.Releases, plannedLines) }
 
 // LargeRelease returns the warning about a release with more than catalog.LargeRelease packages.
 func LargeRelease(product, version string, packages int) string {

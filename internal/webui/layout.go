@@ -96,6 +96,7 @@ var templateFuncs = template.FuncMap{
 	"prose":    prose,
 	"names":    render.FirstNames,
 	"build":    newBuildView,
+	"releases": render.PinnedReleases,
 }
 
 // parseTemplates returns one template per page, which includes the layout.

@@ -71,8 +71,8 @@ func (v packageView) CanDownload() bool {
 	return v.State == catalog.StateGood && v.Files <= api.MaxZipFiles
 }
 
-// HasOwnPin reports whether the package has to be unpinned before it can be deleted.
-func (v packageView) HasOwnPin() bool { return v.Protection != nil && v.Protection.OwnPin }
+// NeedsUnpin reports whether the package has to be unpinned before it can be deleted.
+func (v packageView) NeedsUnpin() bool { return v.Protection != nil && !v.Protection.Removable }
 
 // PinChecksum identifies the pin that the page shows.
 func (v packageView) PinChecksum() string { return pinChecksum(v.Pin) }
@@ -266,7 +266,7 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 	}
 	if r.FormValue("pin") == "" {
 		o.Text = "Unpinned the package."
-		return o, u.api.Unpin(r.Context(), id)
+		return o, u.api.Unpin(r.Context(), id, api.DeleteRequest{})
 	}
 	if err := u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")}); err != nil {
 		return o, err

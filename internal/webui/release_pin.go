@@ -103,7 +103,7 @@ func (u *UI) unpinRelease(r request) (outcome, error) {
 		return o, badInput("This version has no pinned package.")
 	}
 	for _, p := range pinned {
-		if err := u.api.Unpin(r.Context(), p.ID); err != nil {
+		if err := u.api.Unpin(r.Context(), p.ID, api.DeleteRequest{UnlessProtected: true}); err != nil {
 			return o, err
 		}
 	}

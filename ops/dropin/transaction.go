@@ -77,6 +77,10 @@ func (r *run) del(ctx context.Context, o options) error {
 	}
 	// If there is no plan, the deletion itself reports the problem.
 	plan, _ := ops.Send(ctx, &r.servers, (*api.Client).PlanPackages, api.PlanRequest{Change: api.ChangeDelete, Packages: ids})
+	if len(plan.Kept) > 0 { // a transaction is deleted as a whole or not at all
+		kept := plan.Kept[0]
+		return render.ProtectedError(kept.ID, kept.Pin)
+	}
 	for _, line := range render.Losses(api.ChangeDelete, plan) {
 		render.Wrap(r.env.Stderr, "warning: ", line)
 	}

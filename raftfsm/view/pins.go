@@ -2,12 +2,14 @@ package view
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
 	"symkeep/raftfsm/internal/pins"
+	"symkeep/raftfsm/schema"
 )
 
 // Pins finds out which packages are pinned, by their own pin or with their release. It reads each version once, so use one value
@@ -101,6 +103,23 @@ func (ps *Pins) releaseOf(version pins.Version) (catalog.PinnedRelease, error) {
 		return nil
 	})
 	return ps.releases[version], err
+}
+
+// NeedsIndex returns the last log index at which a pinned package may have come to need more files: that of its verdict, of its latest
+// pin, or of the latest change to its version's dependencies.
+func (ps *Pins) NeedsIndex(p catalog.Package) (uint64, error) {
+	release, err := ps.Release(p)
+	if err != nil {
+		return 0, err
+	}
+	index := max(p.VerdictIndex, ps.policy.PinIndex(p, release))
+	version := pins.VersionOf(p)
+	err = ps.views.viewReleases(func(b *bolt.Bucket) {
+		if row := b.Get(schema.ReleaseKey(schema.ReleaseDependencyIndex, version.Product, version.Key)); row != nil {
+			index = max(index, binary.BigEndian.Uint64(row))
+		}
+	})
+	return index, err
 }
 
 // Reload reads the release of a package's version again, and reports whether earlier results for that version may be outdated.

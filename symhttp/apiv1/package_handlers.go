@@ -44,18 +44,31 @@ func withoutBody(f func(context.Context, catalog.PackageID) error) func(context.
 	}
 }
 
+// A changeFunc changes one package.
+type changeFunc func(context.Context, catalog.PackageID, api.DeleteRequest) error
+
 // withReason returns a handler for a change of a package. The body, which says who asks for the change and why, may be missing.
-func withReason(f func(context.Context, catalog.PackageID, api.DeleteRequest) error) symhttp.Handler {
+func withReason(f changeFunc, params ...openapi.Param) symhttp.Handler {
+	return withOptionalBody(func(ctx context.Context, _ *symhttp.Request, id catalog.PackageID, r api.DeleteRequest) error {
+		return f(ctx, id, r)
+	}, params...)
+}
+
+// withPlan is withReason for a removal, whose plan may take any time.
+func withPlan(f changeFunc) symhttp.Handler {
+	return withOptionalBody(func(_ context.Context, rq *symhttp.Request, id catalog.PackageID, r api.DeleteRequest) error {
+		return f(rq.WaitContext(), id, r)
+	})
+}
+
+func withOptionalBody(f func(context.Context, *symhttp.Request, catalog.PackageID, api.DeleteRequest) error, params ...openapi.Param) symhttp.Handler {
 	h := onPackage(func(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (symhttp.Done, error) {
 		var r api.DeleteRequest
 		if err := rq.ReadJSON(&r); err != nil && !errors.Is(err, symhttp.ErrEmptyBody) {
 			return symhttp.Done{}, err
 		}
-		if r.UnlessProtected { // this makes a plan, which may take any time
-			ctx = rq.WaitContext()
-		}
-		return symhttp.Done{}, f(ctx, id, r)
-	})
+		return symhttp.Done{}, f(ctx, rq, id, r)
+	}, params...)
 	h.Request, h.Optional = reflect.TypeFor[api.DeleteRequest](), true
 	return h
 }

@@ -33,7 +33,7 @@ type PackageTable interface {
 	RetryPackage(ctx context.Context, id catalog.PackageID) error
 	// PinPackage protects a package from deletion until UnpinPackage.
 	PinPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
-	UnpinPackage(ctx context.Context, id catalog.PackageID) error
+	UnpinPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
 	// PurgePackage deletes a package so that nobody can restore it.
 	PurgePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error
 }
@@ -46,11 +46,11 @@ func Packages(node PackageTable) symhttp.Group {
 		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam, failureParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
 		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
-		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withReason(node.DeletePackage), "delete a package"),
-		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withReason(node.PurgePackage), "permanently delete a package and its files"),
+		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withPlan(node.DeletePackage), "delete a package"),
+		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withPlan(node.PurgePackage), "permanently delete a package and its files"),
 		symhttp.Post("/api/v1/packages/*/discard", pusher, symhttp.AuditBody, withReason(node.DiscardPackage), "end an unfinished push, so that its version no longer waits for it"),
 		symhttp.Post("/api/v1/packages/*/pin", pusher, symhttp.AuditBody, withReason(node.PinPackage), "pin a package, so that it cannot be deleted").NonDestructive(),
-		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditRequest, onPackage(h.unpin, releaseParam), "unpin a package, so that it can be deleted"),
+		symhttp.Post("/api/v1/packages/*/unpin", pusher, symhttp.AuditBody, withReason(node.UnpinPackage, releaseParam), "unpin a package, so that it can be deleted even if a release needs it"),
 		symhttp.Post("/api/v1/packages/*/undelete", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.UndeletePackage)), "restore a deleted package"),
 		symhttp.Post("/api/v1/packages/*/retry", pusher, symhttp.AuditRequest, onPackage(withoutBody(node.RetryPackage)), "validate a failed or stuck package again").NonDestructive(),
 	)
@@ -70,10 +70,6 @@ var protectionParam = openapi.InQuery[bool]("protection", "include why the packa
 var failureParam = openapi.InQuery[bool]("failure", "include whether a failed package needs action, or which package has replaced it")
 
 var releaseParam = openapi.InQuery[bool]("release", "has no effect")
-
-func (h packages) unpin(ctx context.Context, _ *symhttp.Request, id catalog.PackageID) (symhttp.Done, error) {
-	return symhttp.Done{}, h.node.UnpinPackage(ctx, id)
-}
 
 // showPackage only includes the platforms, the protection and the failure state on request, because finding them requires reading the package's file list.
 func (h packages) showPackage(ctx context.Context, rq *symhttp.Request, id catalog.PackageID) (api.PackageStatus, error) {

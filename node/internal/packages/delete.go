@@ -3,11 +3,11 @@ package packages
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/packages/deletion"
@@ -16,23 +16,17 @@ import (
 
 // DeletePackage hides a package from debuggers. When it returns, no running member serves the package any more.
 func (s *Service) DeletePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
-	p, err := s.latestRow(ctx, id)
-	if err != nil {
-		return err
-	}
 	cmd := raftfsm.DeletePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason, At: fault.Now().UTC()}
-	return s.remove(ctx, p, cmd, r.UnlessProtected && p.State != catalog.StateTrashed)
+	_, err := s.remove(ctx, removal{id, api.ChangeDelete, cmd, modeOf(r)})
+	return err
 }
 
 // PurgePackage deletes a package permanently. Within a minute, all members delete its files, except those that other packages
 // also contain.
 func (s *Service) PurgePackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
-	p, err := s.latestRow(ctx, id)
-	if err != nil {
-		return err
-	}
 	cmd := raftfsm.PurgePackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason, LimitedTo: cluster.LimitOf(ctx), At: fault.Now().UTC()}
-	if err := s.remove(ctx, p, cmd, r.UnlessProtected); err != nil {
+	p, err := s.remove(ctx, removal{id, api.ChangePurge, cmd, modeOf(r)})
+	if err != nil {
 		return err
 	}
 	return deletion.ForgetDependenciesOf(ctx, s.fsm, s.cluster, p)
@@ -43,46 +37,69 @@ func (s *Service) DiscardPackage(ctx context.Context, id catalog.PackageID, r ap
 	return s.change(ctx, raftfsm.DiscardPackage{Package: id, By: changedBy(ctx, r.By), Reason: r.Reason})
 }
 
-// remove proposes a deletion or a purge, and returns when no member serves the package any more.
-func (s *Service) remove(ctx context.Context, p catalog.Package, cmd raftfsm.Command, unlessProtected bool) error {
-	if err := catalog.CheckUnpinned(p.ID, s.fsm.Settings().PinOf(p)); err != nil {
-		return err
+// A removal is a deletion or a purge of one package.
+type removal struct {
+	id     catalog.PackageID
+	change api.Change
+	cmd    raftfsm.Command
+	mode   deletion.Mode
+}
+
+func modeOf(r api.DeleteRequest) deletion.Mode {
+	if r.UnlessProtected {
+		return deletion.Cleanup
 	}
-	if !unlessProtected {
-		return s.change(ctx, cmd)
+	return deletion.ByID
+}
+
+// remove carries out a removal unless the package is protected. It returns its former row when no member serves it any more.
+func (s *Service) remove(ctx context.Context, r removal) (p catalog.Package, err error) {
+	if err := s.cluster.ConfirmApplied(ctx); err != nil {
+		return p, err
 	}
-	err := deletion.ErrOutdated
+	err = deletion.ErrOutdated
 	for errors.Is(err, deletion.ErrOutdated) {
-		err = s.removeUnlessProtected(ctx, p.ID, cmd)
+		p, err = s.tryRemoval(ctx, r)
 	}
 	if err == nil {
 		s.cfg.Locator.AwaitVisible(ctx, s.fsm.AppliedIndex())
 	}
-	return err
+	return p, err
 }
 
-func (s *Service) removeUnlessProtected(ctx context.Context, id catalog.PackageID, cmd raftfsm.Command) error {
-	plan := deletion.NewPlan(s.fsm, deletion.Cleanup)
+func (s *Service) tryRemoval(ctx context.Context, r removal) (catalog.Package, error) {
+	plan := deletion.NewPlan(s.fsm, r.mode)
 	defer plan.Close()
-	d, err := plan.DecideOne(ctx, id)
+	p, err := s.fsm.Package(r.id)
 	if err != nil {
-		return err
+		return p, err
+	}
+	if !r.change.Affects(p) { // it is unfinished, or removed already
+		return p, raftfsm.CheckDeletable(p, s.fsm.ClusterTime())
+	}
+	d, err := plan.DecideOne(ctx, s.earlyUnpins.addTo(p))
+	if err != nil {
+		return p, err
 	}
 	if !d.Keep {
-		return plan.Commit(ctx, s.cluster, cmd)
+		return p, plan.Commit(ctx, s.cluster, r.cmd)
 	}
 	reason, err := plan.Reason(d, access.ScopeOf(ctx))
 	if err != nil {
-		return err
+		return p, err
 	}
-	return fmt.Errorf("package %s is protected: %s: %w", id, reason, catalog.ErrConflict)
+	return p, render.ProtectedError(r.id, reason)
 }
 
 // PackageProtection returns why a package is protected, or nil if it is not. The caller has checked that the request may read it.
 func (s *Service) PackageProtection(ctx context.Context, id catalog.PackageID) (*api.Protection, error) {
 	plan := deletion.NewPlan(s.fsm, deletion.Cleanup)
 	defer plan.Close()
-	d, err := plan.DecideOne(ctx, id)
+	p, err := s.fsm.Package(id)
+	if err != nil {
+		return nil, err
+	}
+	d, err := plan.DecideOne(ctx, s.earlyUnpins.addTo(p))
 	if err != nil || !d.Protected() {
 		return nil, err
 	}
@@ -93,6 +110,7 @@ func (s *Service) PackageProtection(ctx context.Context, id catalog.PackageID) (
 func describeProtection(ctx context.Context, plan *deletion.Plan, d *deletion.Decision) (api.Protection, error) {
 	reason, reasonErr := plan.Reason(d, access.ScopeOf(ctx))
 	releases, releasesErr := plan.Releases(d, access.ScopeOf(ctx))
-	protection := api.Protection{Package: d.ID, Reason: reason, Releases: releases, OwnPin: d.OwnPin, Held: d.IsHeld()}
-	return protection, errors.Join(reasonErr, releasesErr)
+	removable, removableErr := plan.IsRemovable(d)
+	protection := api.Protection{Package: d.ID, Reason: reason, Releases: releases, OwnPin: d.OwnPin, Held: d.IsHeld(), Removable: removable}
+	return protection, errors.Join(reasonErr, releasesErr, removableErr)
 }

@@ -36,6 +36,8 @@ type Service struct {
 	cfg     Config
 	fsm     *raftfsm.FSM
 	cluster cluster.Client
+
+	earlyUnpins earlyUnpins
 }
 
 // New returns a Service.
@@ -175,6 +177,7 @@ func (s *Service) ListFiles(ctx context.Context, id catalog.PackageID, after, li
 
 // UndeletePackage restores a deleted package.
 func (s *Service) UndeletePackage(ctx context.Context, id catalog.PackageID) error {
+	s.earlyUnpins.forget(id)
 	if err := s.change(ctx, raftfsm.UndeletePackage{Package: id, By: changedBy(ctx, ""), LimitedTo: cluster.LimitOf(ctx)}); err != nil {
 		return err
 	}

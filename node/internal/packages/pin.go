@@ -15,16 +15,12 @@ import (
 
 // PinPackage marks a package, so that neither a rule nor a person can delete it.
 func (s *Service) PinPackage(ctx context.Context, id catalog.PackageID, r api.DeleteRequest) error {
+	s.earlyUnpins.forget(id)
 	return s.change(ctx, raftfsm.PinPackage{Package: id, Pinned: true, By: changedBy(ctx, r.By), Reason: r.Reason})
 }
 
-// UnpinPackage removes the mark of PinPackage, lifts the pin of the package's Git tag, and takes it out of its release.
-func (s *Service) UnpinPackage(ctx context.Context, id catalog.PackageID) error {
-	return s.change(ctx, raftfsm.PinPackage{Package: id, By: changedBy(ctx, "")})
-}
-
-// PinRelease pins a version, including its failed and future pushes. Its good and stuck packages also get their own pins, so that they
-// cannot be deleted by ID. The caller has checked the permission to push the product.
+// PinRelease pins a version, including its failed and future pushes. Its good and stuck packages also get their own pins, which record
+// the reason. The caller has checked the permission to push the product.
 func (s *Service) PinRelease(ctx context.Context, r api.PinReleaseRequest) (out api.PinReleaseResponse, err error) {
 	cmd := raftfsm.PinRelease{Product: r.Product, Version: catalog.VersionKey(r.Product, r.Version), By: changedBy(ctx, r.By), Reason: r.Reason}
 	if err := s.change(ctx, cmd); err != nil {
@@ -104,12 +100,4 @@ func (s *Service) packagesOfCommit(r api.PinCommitRequest) ([]catalog.Package, e
 			r.Product, r.Version, render.CommandLine(r.Product, r.Version), catalog.ErrConflict)
 	}
 	return found, err
-}
-
-// latestRow returns the row of a package after this node has applied all earlier changes.
-func (s *Service) latestRow(ctx context.Context, id catalog.PackageID) (catalog.Package, error) {
-	if err := s.cluster.ConfirmApplied(ctx); err != nil {
-		return catalog.Package{}, err
-	}
-	return s.fsm.Package(id)
 }

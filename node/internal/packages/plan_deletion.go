@@ -46,7 +46,7 @@ func (s *Service) decideSelected(ctx context.Context, r api.PlanRequest, plan *d
 		if !isChangeable(ctx, r.Change, pkg, out) {
 			continue
 		}
-		d, err := plan.Examine(pkg)
+		d, err := plan.Examine(s.earlyUnpins.addTo(pkg))
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (s *Service) addProtected(ctx context.Context, plan *deletion.Plan, listed 
 		switch {
 		case d.Keep:
 			kept, keptIDs = append(kept, d), append(keptIDs, d.ID)
-		case d.Protected():
+		case d.AffectsReleases():
 			protection, err := describeProtection(ctx, plan, d)
 			if err != nil {
 				return err

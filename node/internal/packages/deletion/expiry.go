@@ -153,7 +153,7 @@ func (e *Expirer) updateAlarm(plan *Plan) error {
 	text := ""
 	if e.hasAlarm {
 		text = fmt.Sprintf("pinned releases need %s in the trash: %s. Run `symkeep package undelete ID` to serve the files again, or "+
-			"`symkeep package purge ID` to erase them", render.Count(len(held), "package"), render.FirstOf(held, maxListed))
+			"`symkeep package unpin ID` and `symkeep package purge ID` to erase them", render.Count(len(held), "package"), render.FirstOf(held, maxListed))
 	}
 	e.SetAlarm(catalog.AlarmReleaseDeleted, text)
 	return nil

@@ -27,7 +27,7 @@ const (
 	Cleanup Mode = iota
 	// ByRule is retention. It also keeps the packages that any other remaining package needs.
 	ByRule
-	// ByID is a user's explicit choice. It keeps only packages with their own pin, but reports which others are protected.
+	// ByID is a user's explicit choice. It keeps all protected packages too, except those for which IsRemovable is true.
 	ByID
 )
 
@@ -42,12 +42,18 @@ type Decision struct {
 	UsedBy *view.Need  // of a package that retention keeps for now
 
 	state    catalog.State
+	unpinned uint64 // catalog.Package.RemovableIndex
 	verdict  uint64
 	doubtful bool // its release keeps it, although Git names another commit
+
+	leftRelease bool // only an unpin has taken it out of a release that is still pinned; set for ByID
 }
 
 // Protected reports whether a pin protects the package.
 func (d *Decision) Protected() bool { return d.Pin != "" || len(d.Needs) > 0 }
+
+// AffectsReleases reports whether pinned releases would lose files with the package.
+func (d *Decision) AffectsReleases() bool { return d.Protected() || d.leftRelease }
 
 // A Plan decides about a set of packages. Call Add for each, then Decide, and then Commit for each removal. It is not safe for
 // concurrent use.
@@ -95,7 +101,7 @@ func (p *Plan) Examine(pkg catalog.Package) (*Decision, error) {
 	if pin == "" && deletedBeforeUpgrade {
 		pin = "deleted before its tag " + pkg.Labels[catalog.LabelTag] + " could pin it"
 	}
-	d := &Decision{ID: pkg.ID, Pin: pin, OwnPin: p.settings.PinOf(pkg) != "", state: pkg.State, verdict: pkg.VerdictIndex}
+	d := &Decision{ID: pkg.ID, Pin: pin, OwnPin: p.settings.PinOf(pkg) != "", state: pkg.State, unpinned: pkg.RemovableIndex, verdict: pkg.VerdictIndex}
 	if pin != "" && !d.OwnPin {
 		useful, err := p.isUsefulToRelease(pkg)
 		if err != nil {
@@ -110,7 +116,15 @@ func (p *Plan) Examine(pkg catalog.Package) (*Decision, error) {
 		}
 		d.doubtful = !release.IsOwnBuild(pkg)
 	}
-	d.Keep = d.OwnPin || (d.Pin != "" && p.mode != ByID)
+	d.Keep = d.Pin != ""
+	if p.mode == ByID && pkg.Unpinned {
+		pkg.Unpinned = false
+		exclusion, err := p.pins.Exclusion(pkg)
+		if err != nil {
+			return nil, err
+		}
+		d.leftRelease = exclusion == catalog.NotExcluded
+	}
 	return d, nil
 }
 
@@ -188,17 +202,45 @@ func (p *Plan) decideForRetention(ctx context.Context) error {
 // protect records which packages the pinned ones need, and reports whether the plan now keeps more.
 func (p *Plan) protect(needs *view.Needs) (keptMore bool, err error) {
 	protected, err := needs.Protect(p.staysPinned)
+	if err != nil {
+		return false, err
+	}
 	for id, list := range protected {
 		d := p.byID[id]
 		if d == nil {
 			continue // another package in the trash
 		}
 		d.Needs = list
-		if p.mode != ByID && !d.Keep {
+		isExempt := false
+		if p.mode == ByID {
+			if isExempt, err = p.IsRemovable(d); err != nil {
+				return false, err
+			}
+		}
+		if !isExempt && !d.Keep {
 			d.Keep, keptMore = true, true
 		}
 	}
-	return keptMore, err
+	return keptMore, nil
+}
+
+// IsRemovable reports whether a user has unpinned a package by its ID, and no release has come to need it since. That is how a leaked
+// secret is removed from a release.
+func (p *Plan) IsRemovable(d *Decision) (bool, error) {
+	if d.Pin != "" || d.unpinned == 0 {
+		return false, nil
+	}
+	for _, need := range d.Needs {
+		user, err := p.fsm.Package(need.Package)
+		if err != nil {
+			return false, err
+		}
+		since, err := p.pins.NeedsIndex(user)
+		if err != nil || since > d.unpinned {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // staysPinned reports whether a package is pinned, by its own pin or with its release, and the plan does not remove it.
@@ -232,11 +274,7 @@ func (p *Plan) selectIDs(matches func(*Decision) bool) (ids []catalog.PackageID)
 }
 
 // DecideOne adds a single package to the plan, and returns its final decision.
-func (p *Plan) DecideOne(ctx context.Context, id catalog.PackageID) (*Decision, error) {
-	pkg, err := p.fsm.Package(id)
-	if err != nil {
-		return nil, err
-	}
+func (p *Plan) DecideOne(ctx context.Context, pkg catalog.Package) (*Decision, error) {
 	d, err := p.Examine(pkg)
 	if err != nil {
 		return nil, err

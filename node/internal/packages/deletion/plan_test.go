@@ -3,6 +3,7 @@ package deletion_test
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,6 +31,10 @@ type binary struct {
 	artifact symid.Artifact
 }
 
+func (b binary) key() symid.Key {
+	return symid.BuildIDKey(symid.BuildID(bytes.Repeat([]byte{b.content}, 20)), b.artifact, "")
+}
+
 // push adds a good package of version 1. labels are pairs of a name and a value.
 func (w *world) push(b binary, labels ...string) catalog.PackageID {
 	w.pushes++
@@ -45,8 +50,7 @@ func (w *world) push(b binary, labels ...string) catalog.PackageID {
 		Packed: catalog.Packed{SHA256: digest, Size: 5, Container: catalog.ContainerCab}}}})
 	w.Apply(raftfsm.CommitPackage{Package: id, Files: 1})
 	token := w.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
-	key := symid.BuildIDKey(symid.BuildID(bytes.Repeat([]byte{b.content}, 20)), b.artifact, "")
-	report := catalog.FileReport{Kind: catalog.KindELF, Arch: "x64", Keys: []catalog.RankedKey{{Key: key, Rank: 5}}}
+	report := catalog.FileReport{Kind: catalog.KindELF, Arch: "x64", Keys: []catalog.RankedKey{{Key: b.key(), Rank: 5}}}
 	w.Apply(raftfsm.AddKeys{Package: id, Token: token, Reports: []catalog.FileReport{report}})
 	w.Apply(raftfsm.RecordVerdict{Package: id, Token: token, Files: 1})
 	return id
@@ -56,7 +60,11 @@ func (w *world) decide(mode deletion.Mode, id catalog.PackageID) (*deletion.Plan
 	w.t.Helper()
 	plan := deletion.NewPlan(w.FSM, mode)
 	w.t.Cleanup(plan.Close)
-	d, err := plan.DecideOne(w.t.Context(), id)
+	pkg, err := w.FSM.Package(id)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	d, err := plan.DecideOne(w.t.Context(), pkg)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -72,22 +80,77 @@ var (
 
 const tag, commit = catalog.LabelTag, catalog.LabelCommit
 
-func TestWhatEachModeKeeps(t *testing.T) {
+func TestEveryModeKeepsProtectedPackages(t *testing.T) {
 	w := newWorld(t)
 	for name, tt := range map[string]struct {
-		id                  catalog.PackageID
-		protected, keptByID bool
+		id        catalog.PackageID
+		protected bool
 	}{
-		"tagged":        {w.push(program, tag, "v1", commit, "aaaaaaa"), true, true},
-		"member":        {w.push(library, commit, "aaaaaaa"), true, false},
-		"needed file":   {w.push(debugFile, commit, "bbbbbbb"), true, false},
-		"another build": {w.push(laterBuild, commit, "ccccccc"), false, false},
+		"tagged":        {w.push(program, tag, "v1", commit, "aaaaaaa"), true},
+		"member":        {w.push(library, commit, "aaaaaaa"), true},
+		"needed file":   {w.push(debugFile, commit, "bbbbbbb"), true},
+		"another build": {w.push(laterBuild, commit, "ccccccc"), false},
 	} {
-		for mode, keep := range map[deletion.Mode]bool{deletion.Cleanup: tt.protected, deletion.ByRule: tt.protected, deletion.ByID: tt.keptByID} {
-			if _, d := w.decide(mode, tt.id); d.Keep != keep || d.Protected() != tt.protected {
-				t.Errorf("%s in mode %d: keep = %t, protected = %t, want %t and %t", name, mode, d.Keep, d.Protected(), keep, tt.protected)
+		for _, mode := range []deletion.Mode{deletion.Cleanup, deletion.ByRule, deletion.ByID} {
+			if _, d := w.decide(mode, tt.id); d.Keep != tt.protected || d.Protected() != tt.protected {
+				t.Errorf("%s in mode %d: keep = %t, protected = %t, want %t", name, mode, d.Keep, d.Protected(), tt.protected)
 			}
 		}
+	}
+}
+
+// TestUnpinAllowsRemovalByID unpins a debug file that a release needs, and then does something that may end the permission.
+func TestUnpinAllowsRemovalByID(t *testing.T) {
+	for name, tt := range map[string]struct {
+		then      func(w *world, needed catalog.PackageID)
+		removable bool
+	}{
+		"nothing":          {func(*world, catalog.PackageID) {}, true},
+		"unrelated push":   {func(w *world, _ catalog.PackageID) { w.push(laterBuild, commit, "ccccccc") }, true},
+		"deletion":         {func(w *world, id catalog.PackageID) { w.Apply(raftfsm.DeletePackage{Package: id}) }, true},
+		"unpin by filter":  {func(w *world, id catalog.PackageID) { w.Apply(raftfsm.PinPackage{Package: id}) }, false},
+		"another release":  {func(w *world, _ catalog.PackageID) { w.push(program, tag, "v1.1", commit, "ddddddd") }, false},
+		"new dependencies": {func(w *world, _ catalog.PackageID) { w.recordDependency(library) }, false},
+		"pin": {func(w *world, id catalog.PackageID) {
+			w.Apply(raftfsm.PinPackage{Package: id, Pinned: true})
+		}, false},
+		"undelete": {func(w *world, id catalog.PackageID) {
+			w.Apply(raftfsm.DeletePackage{Package: id})
+			w.Apply(raftfsm.UndeletePackage{Package: id})
+		}, false},
+	} {
+		w := newWorld(t)
+		w.push(program, tag, "v1", commit, "aaaaaaa")
+		needed := w.push(debugFile, commit, "bbbbbbb")
+		w.Apply(raftfsm.PinPackage{Package: needed, Removable: true})
+		tt.then(w, needed)
+		if _, d := w.decide(deletion.ByID, needed); d.Keep == tt.removable || !d.Protected() {
+			t.Errorf("after %s: keep = %t, protected = %t, want %t and true", name, d.Keep, d.Protected(), !tt.removable)
+		}
+		if _, d := w.decide(deletion.Cleanup, needed); !d.Keep {
+			t.Errorf("after %s: a filter removes the package", name)
+		}
+	}
+}
+
+func (w *world) recordDependency(b binary) {
+	dependency := catalog.Dependency{Name: b.name, Keys: []symid.Key{b.key()}}
+	w.Apply(raftfsm.RecordDependencies{Product: "app", Version: "1", Dependencies: []catalog.Dependency{dependency}})
+}
+
+func TestUnpinnedMemberNamesItsRelease(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	member := w.push(library)
+	w.Apply(raftfsm.DeletePackage{Package: member})
+	if _, d := w.decide(deletion.ByID, member); !d.Keep {
+		t.Error("a member in the trash can be purged without an unpin")
+	}
+	w.Apply(raftfsm.PinPackage{Package: member, Removable: true})
+	plan, d := w.decide(deletion.ByID, member)
+	releases, err := plan.Releases(d, catalog.Scope{})
+	if d.Keep || !d.AffectsReleases() || err != nil || !slices.Equal(releases, []string{"app 1"}) {
+		t.Errorf("after the unpin: keep = %t, releases = %q, %v, want that its removal affects app 1", d.Keep, releases, err)
 	}
 }
 

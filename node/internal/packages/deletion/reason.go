@@ -32,6 +32,9 @@ func (p *Plan) Reason(d *Decision, scope catalog.Scope) (string, error) {
 	if len(needs) > 0 {
 		return "kept because " + hiddenRelease + " needs its files", nil
 	}
+	if d.leftRelease {
+		return "part of its release until it was unpinned", nil
+	}
 	return "", nil
 }
 
@@ -51,7 +54,7 @@ func describeNeed(user catalog.Package, need view.Need) string {
 // can read.
 func (p *Plan) Releases(d *Decision, scope catalog.Scope) (names []string, err error) {
 	var users []catalog.PackageID
-	if d.Pin != "" {
+	if d.Pin != "" || d.leftRelease {
 		users = append(users, d.ID)
 	}
 	for _, need := range d.Needs {

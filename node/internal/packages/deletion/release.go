@@ -69,4 +69,4 @@ func (p *Plan) eachFile(id catalog.PackageID, visit func(namedFile)) error {
 }
 
 // IsHeld reports whether a protected package stays in the trash beyond the usual time if it is deleted by ID.
-func (d *Decision) IsHeld() bool { return d.state != catalog.StateFailed }
+func (d *Decision) IsHeld() bool { return d.Protected() && d.state != catalog.StateFailed }

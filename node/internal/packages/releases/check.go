@@ -299,7 +299,9 @@ func (c *checker) adviceOnFailure(id catalog.PackageID) string {
 	if !errors.Is(err, catalog.ErrNotFound) { // it may have just expired
 		c.err = cmp.Or(c.err, err)
 	}
-	if c.fsm.Settings().PinOf(p) == "" {
+	pin, err := c.fsm.Pins(c.fsm.Settings()).Of(p)
+	c.err = cmp.Or(c.err, err)
+	if pin == "" {
 		return advice + render.AdviceDelete.Text(string(id)) + "."
 	}
 	advice += render.AdviceUnpinDelete.Text(string(id), string(id)) + "."

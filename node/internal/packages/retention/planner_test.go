@@ -79,8 +79,8 @@ func TestCleanupKeepsLastCopy(t *testing.T) {
 		h.ship("game", "1.0", library)
 		h.ship("game", "nightly", other)
 
-		if len(h.plan(deletion.Cleanup, first).Removed()) != 1 || len(h.plan(deletion.ByID, first, second).Removed()) != 2 {
-			t.Error("a plan keeps a spare copy, or a package that was named by ID")
+		if len(h.plan(deletion.Cleanup, first).Removed()) != 1 || len(h.plan(deletion.ByID, first, second).Removed()) != 1 {
+			t.Error("a plan keeps a spare copy, or removes both copies when they are named by ID")
 		}
 		plan := h.plan(deletion.Cleanup, first, second, forNightly)
 		if got, want := plan.Removed(), []catalog.PackageID{second, forNightly}; !slices.Equal(got, want) {

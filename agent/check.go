@@ -29,9 +29,15 @@ func Check(ctx context.Context, cfg Config, report Reporter) (api.Result, error)
 		return api.Result{}, interrupted(ctx, err, &push{})
 	}
 	cfg.noteSources(sources)
+	cfg.applySomeLines()
 	r, err := check(ctx, files, cfg, report)
 	r.Sources = sources
 	return r, interrupted(ctx, err, &push{})
+}
+
+// applySomeLines makes a check fail if no binary has line information. A push must not call it before it knows the cluster's policy.
+func (cfg *Config) applySomeLines() {
+	cfg.someLines = !cfg.LeaveOut && validate.NeedsSomeLines(catalog.Package{Product: cfg.Product, Labels: cfg.Labels}, cfg.Policy)
 }
 
 func check(ctx context.Context, files []File, cfg Config, report Reporter) (api.Result, error) {
@@ -48,10 +54,13 @@ func check(ctx context.Context, files []File, cfg Config, report Reporter) (api.
 func validateFiles(ctx context.Context, files []File, cfg Config, report Reporter) (api.Result, []validate.Need, error) {
 	subjects := subjectsOf(files)
 	found, err := validate.Package(ctx, subjects, validate.Options{Workers: cfg.Workers, Policy: cfg.Policy, Sources: cfg.Sources != nil,
-		SkippedSources: cfg.collected.Skipped,
-		Checked:        func(n int) { report.Report(Event{Event: EventValidating, Checked: n, Files: len(subjects)}) }})
+		SkippedSources: cfg.collected.Skipped, SomeLines: cfg.someLines,
+		Checked: func(n int) { report.Report(Event{Event: EventValidating, Checked: n, Files: len(subjects)}) }})
 	if err != nil {
 		return api.Result{}, nil, err
+	}
+	if cfg.someLines {
+		found.SettleSomeLines()
 	}
 	r := api.Result{Verdict: found.Verdict, Findings: notNil(found.Findings), Policy: cfg.Policy.Ref(), Judged: cfg.Policy.Ref()}
 	reports := found.Files // of the subjects, in order

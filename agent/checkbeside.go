@@ -84,6 +84,7 @@ func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server
 	own := cfg.Policy
 	rules := learnRules(ctx, list, cfg.Probe)
 	cfg.Policy = validate.EffectivePolicy(cfg.Product, own, rules.policy)
+	cfg.applySomeLines()
 	r, needs, err := validateFiles(ctx, files, cfg, report)
 	if err != nil {
 		return r, err
@@ -94,10 +95,14 @@ func checkAsCluster(ctx context.Context, files []File, cfg Config, list []Server
 	if err := checkNamedFilesDecided(files, elsewhere); err != nil {
 		return r, err
 	}
+	mayHaveSomeLines := false
+	for m, p := range elsewhere {
+		mayHaveSomeLines = mayHaveSomeLines || m.code == validate.CodeNoLines && p != absent
+	}
 	excuse := func(no int, findings []catalog.Finding) {
 		clusterDecides := no < 0 || !isNamedBuildSystemFile(files[no])
 		for i, f := range findings {
-			mayBeElsewhere := elsewhere[missing{no, f.Code}] != absent
+			mayBeElsewhere := elsewhere[missing{no, f.Code}] != absent || mayHaveSomeLines && validate.IsSomeLinesError(f)
 			mayBeTolerated := clusterDecides && f.Policy != catalog.Denied && !rules.fails[f.Code]
 			if f.Severity == catalog.Error && (mayBeElsewhere || mayBeTolerated) {
 				findings[i].Severity = catalog.Warning

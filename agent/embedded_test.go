@@ -24,7 +24,7 @@ func managed(stamp uint32) (dll, pdb string) {
 func TestEmbeddedPDBBecomesAFile(t *testing.T) {
 	dll, _ := managed(1)
 	native := string(symfiletest.PE{Timestamp: 2}.Bytes())
-	r, got := checked(t, tree(t, map[string]string{"bin/App.dll": dll, "bin/native.exe": native, "pub.zip": zipped(t, map[string]string{"App.dll": dll})}))
+	r, got := checked(t, tree(t, map[string]string{"bin/App.dll": dll, "bin/vcruntime140.dll": native, "pub.zip": zipped(t, map[string]string{"App.dll": dll})}))
 	if r.Verdict != catalog.Good || len(got) != 4 {
 		t.Fatalf("Check = %s, %v; want good, three images and one PDB", r.Verdict, got)
 	}

@@ -31,6 +31,7 @@ func TestLeaveOut(t *testing.T) {
 	fast := symfiletest.PDB{GUID: symid.GUID{9}, Age: 1, Types: 1, Features: []uint32{0x494E494D}}.Bytes() // /DEBUG:FASTLINK
 	cfg := agent.DefaultConfig()
 	cfg.Product, cfg.Version, cfg.LeaveOut = "app", "1", true
+	cfg.Labels = map[string]string{catalog.LabelFolder: "store"} // an import needs no line information
 	cfg.Policy = catalog.Policy{Allow: []string{"PDB-FASTLINK", "PDB-TYPES"}}
 	cfg.Files = []agent.GivenFile{file("a/app.pdb", pdb(1)), file("b/app.pdb", pdb(2)[:5000]), file("c/app.pdb", nil), file("d/app.pdb", fast), file("e/app.pdb", []byte{})}
 	told := &events{}

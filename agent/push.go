@@ -70,6 +70,7 @@ type Config struct {
 	Probe time.Duration
 
 	collected catalog.SourceReport // see noteSources
+	someLines bool                 // see applySomeLines
 }
 
 // DefaultConfig returns the defaults, without what only the caller knows.

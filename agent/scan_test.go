@@ -49,7 +49,7 @@ func (e *events) of(kind agent.EventKind) []agent.Event {
 // sym returns a Breakpad file of at least size bytes whose id ends in n.
 func sym(name string, n byte, size int) []byte {
 	id := strings.Repeat("0", 30) + string("0123456789ABCDEF"[n>>4]) + string("0123456789ABCDEF"[n&15])
-	b := bytes.NewBufferString("MODULE Linux x86_64 " + id[:31] + string(id[31]) + "0 " + name + "\nFUNC 1000 10 0 main\n")
+	b := bytes.NewBufferString("MODULE Linux x86_64 " + id[:31] + string(id[31]) + "0 " + name + "\nFILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n")
 	// A large file gets long lines, because the checks of each record are slow with the race detector.
 	line := "PUBLIC 2000 0 " + strings.Repeat("a_symbol_that_fills_the_file_with_text_to_send", 1+min(size>>16, 20)) + "\n"
 	b.Grow(size + len(line))

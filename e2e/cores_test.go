@@ -64,7 +64,7 @@ func checkCores(t *testing.T, build []string, libc string) {
 	n, nothing := newCluster(t, 1, nil).nodes[0], t.TempDir()
 	for _, files := range [][]string{{app + ".debug"}, {app + ".debug", app + ".stripped"}, {libc}} {
 		last := filepath.Base(files[len(files)-1])
-		mustPush(t, n.url(), last, files...)
+		mustPush(t, n.url(), last, append(files, "--allow", "GEN-NOLINES")...) // libc has none
 		for how, core := range cores {
 			stacks := coreStacks(t, n, core, "--sysroot", nothing)
 			got, certain := ownFunctions(stacks.Crashing.Frames)

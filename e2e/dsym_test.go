@@ -185,7 +185,7 @@ func TestDSYMForUUID(t *testing.T) {
 func testMissingDSYM(t *testing.T, n *node, m mac) {
 	dir := t.TempDir()
 	uuid := buildUniversal(t, dir, "Plugin")["arm64"]
-	if code, result := push(t, n.url(), "plugin", filepath.Join(dir, "out", "Plugin")); code != 0 {
+	if code, result := push(t, n.url(), "plugin", "--allow", "GEN-NOLINES", filepath.Join(dir, "out", "Plugin")); code != 0 {
 		t.Fatalf("push = exit %d: %+v", code, result)
 	}
 	if got := m.lookUp(uuid)[uuid]; !strings.Contains(got.DBGError, "but not its dSYM") || got.DBGSymbolRichExecutable == "" {

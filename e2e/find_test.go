@@ -123,7 +123,7 @@ func (e *explaining) want(t *testing.T, q string, answer api.Answer, text, next 
 
 const (
 	badSym  = "MODULE windows x86_64 11111111111111111111111111111111%d bad.pdb\nFUNC 1000 zz 0 f\n"
-	goodSym = "MODULE windows x86_64 22222222222222222222222222222222%d win.pdb\nPUBLIC 1000 0 f\n"
+	goodSym = "MODULE windows x86_64 22222222222222222222222222222222%d win.pdb\nFILE 0 a.c\nFUNC 1000 10 0 f\n1000 10 1 0\n"
 )
 
 // TestFindExplains asks every node of a cluster for keys in each state that people can
@@ -141,7 +141,7 @@ func TestFindExplains(t *testing.T) {
 
 	e.run(t, "objcopy", "--only-keep-debug", filepath.Join(e.dir, "app"), filepath.Join(e.dir, "app.debug"))
 	e.run(t, "strip", filepath.Join(e.dir, "app"))
-	e.push(t, 0, "app", "app")
+	mustPush(t, e.nodes[0].url(), "app", "--allow", "GEN-NOLINES", filepath.Join(e.dir, "app"))
 	e.want(t, debug, api.AnswerNeverSeen, "the binary or debug file with the same ID", "only the executable was pushed")
 	e.want(t, e.ids["app"], api.AnswerPartial, "only the executable is served", "push the unstripped file")
 	whole := e.push(t, 0, "app", "app.debug")

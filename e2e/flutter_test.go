@@ -160,7 +160,7 @@ func TestFlutterInCrashlytics(t *testing.T) {
 
 	library := filepath.Join(dir, "App") // it has the same ID as the ELF file
 	command(t, sdk+"/bin/utils/gen_snapshot", "--snapshot_kind=app-aot-macho-dylib", "--macho="+library, "--dwarf-stack-traces", dir+"/app.dill")
-	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "ios", "--version", "1", library)
+	mustRun(t, 0, "", "push", "--server", n.url(), "--product", "ios", "--version", "1", "--allow", "GEN-NOLINES", library)
 	ios := "Fatal Exception: FlutterError\n"
 	for i, m := range regexp.MustCompile(`(#\d+ abs \w+) .*(_kDart.*)`).FindAllStringSubmatch(command(t, sdk+"/bin/dartaotruntime", library).stderr, -1) {
 		ios += fmt.Sprintf("%d  ???        0x0 (null).    %s %s\n", i, m[1], m[2])

@@ -89,8 +89,8 @@ func makeHugeELF(t testing.TB, path string, size int64) string {
 	return path
 }
 
-// An elfImage is the layout of a made ELF file: header, build-id note, .text,
-// .debug_abbrev, .debug_info, section names, section headers, in that order.
+// An elfImage is the layout of a made ELF file: header, build-id note, .debug_line, section names, .text,
+// .debug_abbrev, .debug_info, section headers, in that order.
 type elfImage struct {
 	exe      bool // with code; else a debug file, whose .text is NOBITS
 	text     int64
@@ -100,18 +100,33 @@ type elfImage struct {
 }
 
 // abbrev declares one root entry: DW_TAG_compile_unit without children, DW_AT_language
-// as data2, DW_AT_lo_user as block4.
-var abbrev = []byte{1, 0x11, 0, 0x13, 0x05, 0x80, 0x40, 0x04, 0, 0, 0}
+// as data2, DW_AT_stmt_list as sec_offset, DW_AT_lo_user as block4.
+var abbrev = []byte{1, 0x11, 0, 0x13, 0x05, 0x10, 0x17, 0x80, 0x40, 0x04, 0, 0, 0}
 
 const (
 	elfHeaderSize = 64
 	noteSize      = 36 // 12 + "GNU\0" + 20
+	linesOffset   = 0x100
+	namesOffset   = 0x200
 )
 
 func (e elfImage) textOffset() int64   { return 0x1000 }
 func (e elfImage) abbrevOffset() int64 { return e.textOffset() + (e.text+15)&^15 }
 func (e elfImage) infoOffset() int64   { return e.abbrevOffset() + 16 }
-func (e elfImage) namesOffset() int64  { return e.infoOffset() + int64(e.units)*e.unitSize }
+func (e elfImage) tableOffset() int64 {
+	return (e.infoOffset() + int64(e.units)*e.unitSize + 0x100) &^ 0xff
+}
+
+// lines returns a line table of DWARF 4 with one row for all of .text.
+func (e elfImage) lines() []byte {
+	le := binary.LittleEndian
+	header := []byte("\x01\x01\x01\xfb\x0e\x0d" + "\x00\x01\x01\x01\x01\x00\x00\x00\x01\x00\x00\x01" + "\x00a.c\x00\x00\x00\x00\x00")
+	table := append(le.AppendUint32([]byte{4, 0}, uint32(len(header))), header...)
+	table = le.AppendUint64(append(table, 0, 9, 2), 0x1000)                    // DW_LNE_set_address
+	table = binary.AppendUvarint(append(table, 1, 2), uint64(max(e.text, 16))) // DW_LNS_copy, DW_LNS_advance_pc
+	table = append(table, 0, 1, 1)                                             // DW_LNE_end_sequence
+	return append(le.AppendUint32(nil, uint32(len(table))), table...)
+}
 
 func (e elfImage) buildID() []byte {
 	id := sha256.Sum256([]byte("build id of " + e.seed))
@@ -120,7 +135,7 @@ func (e elfImage) buildID() []byte {
 
 // write writes everything but the bytes of .text and of the units' entries.
 func (e elfImage) write(w io.WriterAt) error {
-	const names = "\x00.note.gnu.build-id\x00.text\x00.debug_abbrev\x00.debug_info\x00.shstrtab\x00"
+	const names = "\x00.note.gnu.build-id\x00.text\x00.debug_abbrev\x00.debug_info\x00.debug_line\x00.shstrtab\x00"
 	textType, fileType := uint32(1), uint16(3)
 	if !e.exe {
 		textType = 8 // SHT_NOBITS
@@ -139,16 +154,17 @@ func (e elfImage) write(w io.WriterAt) error {
 		{name: name(".text"), kind: textType, flags: 6, addr: 0x1000, off: uint64(e.textOffset()), size: uint64(max(e.text, 16)), align: 16},
 		{name: name(".debug_abbrev"), kind: 1, off: uint64(e.abbrevOffset()), size: uint64(len(abbrev)), align: 1},
 		{name: name(".debug_info"), kind: 1, off: uint64(e.infoOffset()), size: info, align: 1},
-		{name: name(".shstrtab"), kind: 3, off: uint64(e.namesOffset()), size: uint64(len(names)), align: 1},
+		{name: name(".debug_line"), kind: 1, off: linesOffset, size: uint64(len(e.lines())), align: 1},
+		{name: name(".shstrtab"), kind: 3, off: namesOffset, size: uint64(len(names)), align: 1},
 	}
 	le := binary.LittleEndian
 	head := append([]byte{0x7f, 'E', 'L', 'F', 2, 1, 1, 0}, make([]byte, 8)...)
 	head = le.AppendUint16(head, fileType)
 	head = le.AppendUint16(head, 62)
 	head = le.AppendUint32(head, 1)
-	head = le.AppendUint64(head, 0x1000)                              // e_entry
-	head = le.AppendUint64(head, 0)                                   // e_phoff
-	head = le.AppendUint64(head, uint64(e.namesOffset()+0x100)&^0xff) // e_shoff
+	head = le.AppendUint64(head, 0x1000)                  // e_entry
+	head = le.AppendUint64(head, 0)                       // e_phoff
+	head = le.AppendUint64(head, uint64(e.tableOffset())) // e_shoff
 	head = le.AppendUint32(head, 0)
 	for _, v := range []uint16{elfHeaderSize, 56, 0, 64, uint16(len(sections)), uint16(len(sections) - 1)} {
 		head = le.AppendUint16(head, v)
@@ -168,14 +184,14 @@ func (e elfImage) write(w io.WriterAt) error {
 	unit = le.AppendUint16(unit, 4) // DWARF 4
 	unit = le.AppendUint32(unit, 0)
 	unit = append(unit, 8, 1, 0x0c, 0x00) // address size, root entry, DW_LANG_C99
+	unit = le.AppendUint32(unit, 0)       // all units share the line table
 	unit = le.AppendUint32(unit, uint32(e.unitSize-int64(len(unit))-4))
 	type piece struct {
 		off int64
 		b   []byte
 	}
 	pieces := []piece{
-		{0, head}, {e.abbrevOffset(), abbrev}, {e.namesOffset(), []byte(names)},
-		{(e.namesOffset() + 0x100) &^ 0xff, table.Bytes()},
+		{0, head}, {e.abbrevOffset(), abbrev}, {linesOffset, e.lines()}, {namesOffset, []byte(names)}, {e.tableOffset(), table.Bytes()},
 	}
 	for i := range e.units {
 		pieces = append(pieces, piece{e.infoOffset() + int64(i)*e.unitSize, unit})

@@ -63,7 +63,7 @@ func TestCoresFromImage(t *testing.T) {
 	withImage, without := newCluster(t, 1, nil).nodes[0], newCluster(t, 1, nil).nodes[0]
 	mustPush(t, withImage.url(), "shop", "--require", "lines", filepath.Join(dir, "docker.tar"), service)
 	mustPrint(t, 0, "shop 1.0 is complete", "release", "check", "shop", "1.0", filepath.Join(dir, "oci.tar"), "--server", withImage.url())
-	mustPush(t, without.url(), "stripped", filepath.Join(dir, "oci.tar"))
+	mustPush(t, without.url(), "stripped", "--allow", "GEN-NOLINES", filepath.Join(dir, "oci.tar"))
 	mustPrint(t, 3, "Linux x64: service\n", "release", "check", "stripped", "1.0", "--server", without.url())
 
 	for n := range 50 {

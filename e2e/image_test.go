@@ -62,7 +62,7 @@ func TestPushImage(t *testing.T) {
 			t.Errorf("no %q in %s", want, got)
 		}
 	}
-	pushed := do(0, "push", "--product", "shop", "--version", "1", image)
+	pushed := do(0, "push", "--product", "shop", "--version", "1", "--allow", "GEN-NOLINES", image)
 	wantText(pushed, "2 system files from 1 package of the distribution (codec), and 1 file of your own (/"+lib+"libshop.so)")
 	wantText(do(3, "release", "check", "shop", "1"), "gap Linux x64: libshop.so No ")
 	do(0, "push", "--product", "shop", "--version", "2", "--require", "lines", image, filepath.Join(dir, "symbols", "libshop.so"))

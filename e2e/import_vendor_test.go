@@ -48,7 +48,7 @@ func TestImportVendorCache(t *testing.T) {
 	run := func(args ...string) string { return mustRun(t, 0, "", append(args, "--server", n.url())...).stdout }
 	run("upstream", "add", "vendor", server.URL, "--never", "acme*")
 	put(build, "moonshot", 3)
-	run("push", "--product", "app", "--version", "1", build)
+	run("push", "--product", "app", "--version", "1", "--allow", "GEN-NOLINES", build)
 
 	const command = "symkeep upstream public nvoglv64\n"
 	if said := run("import", share); !strings.Contains(said, command) {

@@ -53,7 +53,7 @@ func TestInstallers(t *testing.T) {
 	expect(t, 0, check+"@/pushed", "is complete")
 	expect(t, 0, check+"--exclude *.unpacked @/pushed", "is complete")
 	// A push ignores installers, or takes them for programs.
-	expect(t, 0, "push --product tools --version 1 --exclude *.7z @/closed", "in 2 files")
+	expect(t, 0, "push --product tools --version 1 --exclude *.7z --allow GEN-NOLINES @/closed", "in 2 files")
 
 	t.Run("dotnet", func(t *testing.T) {
 		dotnet, project := needDotnet(t), t.TempDir()

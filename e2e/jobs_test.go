@@ -28,7 +28,7 @@ func TestJobs(t *testing.T) {
 		t.Fatalf("trust add = exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 
-	dir := symFile(t, "a.sym", "0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0", "FUNC 1000 10 0 main\n")
+	dir := symFile(t, "a.sym", "0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0C0", "FILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n")
 	pushAs := func(product string, vars ...string) run {
 		args := append(vars, bin, "push", "--server", urls(c.nodes...), "--product", product, "--version", "1.0", dir)
 		return command(t, "env", args...)

@@ -18,7 +18,7 @@ func TestDumpsInLLDB(t *testing.T) {
 	t.Parallel()
 	lldb := need(t, "lldb-19", "lldb")
 	url := newCluster(t, 1, nil).nodes[0].url()
-	mustPush(t, url, "programs of dumps", "../internal/validate/testdata/windows/app.exe", "../internal/symfile/macho/testdata/demo")
+	mustPush(t, url, "programs of dumps", "--allow", "GEN-NOLINES", "../internal/validate/testdata/windows/app.exe", "../internal/symfile/macho/testdata/demo")
 	for _, tt := range []struct {
 		platform          uint32
 		name, id, section string

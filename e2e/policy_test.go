@@ -27,8 +27,8 @@ func TestPolicies(t *testing.T) {
 	}
 	box.verdicts(t, c.nodes[0])
 	const idA, idB = "0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A0", "0B0B0B0B0B0B0B0B0B0B0B0B0B0B0B0B0"
-	empty := symFile(t, "a.sym", idA, "")                                                          // an error, which may be allowed
-	moved := symFile(t, "a/00000000000000000000000000000000F/a.sym", idB, "FUNC 1000 10 0 main\n") // a warning
+	empty := symFile(t, "a.sym", idA, "")                                                                                   // an error, which may be allowed
+	moved := symFile(t, "a/00000000000000000000000000000000F/a.sym", idB, "FILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n") // a warning
 
 	type judged struct {
 		result api.Result

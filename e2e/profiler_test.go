@@ -179,7 +179,7 @@ func TestImageOfOtherBuild(t *testing.T) {
 		if r := command(t, "sh", "-c", script, "sh", dir, function, need(t, "clang-19", "clang"), need(t, "lld-link-19", "lld-link")); r.code != 0 {
 			t.Fatalf("compile: exit %d: %s", r.code, r.stderr)
 		}
-		ids := mustPush(t, url, function, filepath.Join(dir, function, "a.dll")).Files[0].IDs[0]
+		ids := mustPush(t, url, function, "--allow", "GEN-NOLINES", filepath.Join(dir, function, "a.dll")).Files[0].IDs[0]
 		keys[i] = []string{`{"role": "image", "q": "a.dll/` + ids.CodeID + `/a.dll"}`, `{"role": "debug", "q": "a.pdb/` + ids.DebugID + `/a.pdb"}`}
 	}
 	has := func(keys []string, want string) {

@@ -24,7 +24,7 @@ const releaseSteps = `
 0 package delete LAST
 0 check shop 2.2.0 | not compared | is complete
 
-0 push split 1 @/stripped
+0 push split 1 @/stripped --allow GEN-NOLINES
 3 check split 1 | No debug file was pushed | it was stripped
 0 check split 1 --ignore linux-x64/shop | (ignored)
 0 push split 1 @/split
@@ -32,7 +32,7 @@ const releaseSteps = `
 
 0 push shop 2.3.0 @/2.3.0/linux
 3 push shop 2.3.0 @/cut
-0 push shop 2.3.0 @/2.3.0/mac
+0 push shop 2.3.0 @/2.3.0/mac --allow GEN-NOLINES
 3 check shop 2.3.0 | compared with 2.2.0 | Linux arm64 0 2 - - not pushed | Linux x64 2 2 2 of 2 0 of 2 complete | No dSYM | PDB-TRUNC in pay.pdb | 3 gaps
 0 get /ui/releases?product=shop&version=2.3.0 | 3 gaps | This platform has no good package | No dSYM | PDB-TRUNC in pay.pdb
 0 get /ui/releases?product=shop | Linux arm64: not pushed | macOS arm64: no lines | Windows x64: push failed | complete

@@ -185,7 +185,7 @@ func TestScopes(t *testing.T) {
 				// A known difference: validation would find the lines of the program in the hidden product, and store a note instead of a warning.
 				folder += fmt.Sprintf("/m%d.pdb", i)
 			}
-			args := []string{"push", "--json", "--sources", "--product", product, "--version", fmt.Sprint(1 + round), folder}
+			args := []string{"push", "--json", "--sources", "--allow", "GEN-NOLINES", "--product", product, "--version", fmt.Sprint(1 + round), folder}
 			if random.IntN(5) == 0 {
 				args = append(args, "--deny", "PDB-STRIPPED")
 			}
@@ -288,7 +288,7 @@ func TestPublicSymbols(t *testing.T) {
 	}
 
 	do("cluster", "access", "--api", "token", "--debuggers", "token")
-	do("push", "--product", "app-public", "--version", "1", dir+"/bare1")
+	do("push", "--product", "app-public", "--version", "1", "--require", "stripped", dir+"/bare1")
 	customer := strings.TrimSpace(do("token", "create", "--debugger", "--product", "app-public", "--no-sources", "customers").stdout)
 	for range 2 {
 		for token, folder := range map[string]string{admin: "full1", noSources: "full1", customer: "bare1"} {

@@ -13,7 +13,7 @@ func TestSelectPackages(t *testing.T) {
 	t.Parallel()
 	server := newCluster(t, 1, nil).nodes[0].url()
 	for i, branch := range []string{"main", "old", "old", "old"} {
-		dir := symFile(t, "a.sym", fmt.Sprintf("%032X0", i+1), "FUNC 40 40 0 f\n")
+		dir := symFile(t, "a.sym", fmt.Sprintf("%032X0", i+1), "FILE 0 a.c\nFUNC 40 40 0 f\n40 40 1 0\n")
 		write(t, dir+"/shared.sym", "MODULE Linux x86_64 "+strings.Repeat("7", 32)+"0 shared\nFUNC 40 40 0 f\n")
 		r := symkeep(t, "push", "--server", server, "--product", "app", "--version", fmt.Sprint(i), "--label", "branch="+branch, dir)
 		if r.code != 0 {

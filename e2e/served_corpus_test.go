@@ -143,7 +143,7 @@ func ofDebuginfod(key string) (string, bool) { return key, strings.HasPrefix(key
 // offer pushes a path. If that is a good package, every program takes every key of it.
 func (s *served) offer(t *testing.T, product, path string) {
 	t.Helper()
-	code, result := push(t, s.node.url(), product, path)
+	code, result := push(t, s.node.url(), product, "--allow", "GEN-NOLINES", path)
 	if code != 0 {
 		if product != "file" {
 			t.Errorf("push of scenario %s = exit %d, want 0: %+v", product, code, result)

@@ -199,7 +199,7 @@ func (h *shareHistory) pushDir(product string, flags []string, dir string, p *hi
 	if product == "tools" {
 		server = "http://_:" + h.guest + "@" + h.nodes[0].http
 	}
-	r := symkeep(h.t, slices.Concat([]string{"push", "--json", "--server", server, "--product", product, "--version", filepath.Base(dir), dir}, flags)...)
+	r := symkeep(h.t, slices.Concat([]string{"push", "--json", "--allow", "GEN-NOLINES", "--server", server, "--product", product, "--version", filepath.Base(dir), dir}, flags)...)
 	result := lastResult(h.t, r)
 	if result.Verdict == "" {
 		h.t.Fatalf("push = exit %d without a verdict: %s", r.code, r.stderr)

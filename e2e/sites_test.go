@@ -31,7 +31,7 @@ func TestReleaseCheckRanksUpstreamFiles(t *testing.T) {
 strip -o nolines.so main/nolines.so; strip -g -o lines.so main/lines.so
 symkeep push --product engine --version 1 --server $OTHER main
 symkeep upstream add main $OTHER --own
-for name in nolines lines; do symkeep push --product $name --version 1 $name.so; done`)
+for name in nolines lines; do symkeep push --product $name --version 1 --allow GEN-NOLINES $name.so; done`)
 	w.sh(t, setup+`symkeep release check nolines 1 || echo "exit $?"`, "exit 3")
 	w.sh(t, setup+"symkeep release check lines 1", "upstream main")
 }

@@ -62,7 +62,7 @@ func TestSweepPackages(t *testing.T) {
 			t.Errorf("%v: scripts/need.sh node sweep debuggers installs it", err)
 			continue
 		}
-		r := symkeep(t, "check", "--json", dir)
+		r := symkeep(t, "check", "--json", "--allow", "GEN-NOLINES", dir)
 		if r.code != 0 {
 			t.Errorf("check %s = exit %d, want 0\n%s", dir, r.code, r.stderr)
 		}
@@ -151,7 +151,7 @@ type tally struct {
 }
 
 func (s *sweep) check(t *testing.T, path string) {
-	r := symkeep(t, "check", "--json", path)
+	r := symkeep(t, "check", "--json", "--allow", "GEN-NOLINES", path)
 	if r.code != 0 && r.code != 3 {
 		t.Errorf("check %s = exit %d, want a verdict\n%s", path, r.code, r.stderr)
 		return

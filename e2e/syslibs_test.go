@@ -82,7 +82,7 @@ func TestPushedLibraryKeepsUpstream(t *testing.T) {
 	c.addUpstream("named", url, "--protocol", "breakpad")
 	for _, strip := range []string{"--strip-all", "--strip-debug"} {
 		runTool(t, "strip", strip, "-o", shipped, full)
-		mustPush(t, n.url(), strip[2:], shipped)
+		mustPush(t, n.url(), strip[2:], "--allow", "GEN-NOLINES", shipped)
 		if got := command(t, need(t, "curl"), "-sf", n.url()+"/buildid/"+id+"/debuginfo").stdout; got != string(dwarf) {
 			t.Errorf("%s: debuggers get %d bytes, want the debug file of the upstream", strip, len(got))
 		}

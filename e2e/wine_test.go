@@ -36,7 +36,7 @@ func TestWindows(t *testing.T) {
 	t.Run("check", func(t *testing.T) {
 		w.run(t, `symkeep check /?`, 0, "Usage:")
 		w.run(t, `symkeep check "Debug Dir\"`, 3, "PDB-TRUNC")
-		w.run(t, `symkeep check 'debug dir/**/*.EXE'`, 0, "in 1 file")
+		w.run(t, `symkeep check --allow GEN-NOLINES 'debug dir/**/*.EXE'`, 0, "in 1 file")
 		for _, old := range []string{`'old'`, `.\Old\`, `".\Debug Dir\Old\"`, `"%~dp0Debug Dir\Old"`} {
 			w.run(t, `symkeep check --verbose "Debug Dir\" --exclude `+old, 0, "1 excluded")
 		}

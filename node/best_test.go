@@ -108,7 +108,7 @@ func TestBestFile(t *testing.T) {
 	for seed := range uint64(fulltest.Rounds(1, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
-				r := &bestRun{testNode: startCluster(t, 1)[0], rnd: rand.New(rand.NewPCG(seed, 14)), builds: slices.Concat(elfBuilds(t, 0), elfBuilds(t, 1), pdbBuilds(2))}
+				r := &bestRun{testNode: startClusterWithoutLines(t, 1)[0], rnd: rand.New(rand.NewPCG(seed, 14)), builds: slices.Concat(elfBuilds(t, 0), elfBuilds(t, 1), pdbBuilds(2))}
 				r.order, r.upstream, r.own = map[int][]string{}, map[string]*build{}, map[string]*build{}
 				for _, limit := range bestReaders {
 					secret, _ := r.addToken(access.Debugger, catalog.Grant{Role: catalog.RoleReader, Products: limit})
@@ -291,7 +291,7 @@ func (r *bestRun) compare() map[bestRequest]*build {
 // TestUnreadableLines expects that find, the release check and the push say who gets no lines.
 func TestUnreadableLines(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n, lib := startCluster(t, 1)[0], elfBuilds(t, 0)
+		n, lib := startClusterWithoutLines(t, 1)[0], elfBuilds(t, 0)
 		wantGap := func(want bool) {
 			t.Helper()
 			for _, reader := range []catalog.Limit{nil, {"app"}} {

@@ -24,7 +24,7 @@ func TestBuildSystemFileWithSameID(t *testing.T) {
 	deny := &catalog.Policy{Deny: []string{code}}
 
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		earlier := dll("pay.dll", 1)
 		n.finish(n.openAs(api.OpenRequest{IdempotencyKey: "earlier", Product: "shop", Version: "1"}, earlier), earlier)
 

@@ -123,7 +123,7 @@ func TestKeyDoesNotOpenAPI(t *testing.T) {
 // TestEmbeddedSourceNeedsToken also asks a node that has no replica of the files.
 func TestEmbeddedSourceNeedsToken(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 4)
+		nodes := startClusterWithoutLines(t, 4)
 		for i, tt := range []struct {
 			stream string
 			status int

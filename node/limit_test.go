@@ -48,7 +48,7 @@ func (n *testNode) pushLimited(product, key string, f content) (api.PackageStatu
 // TestLimitedToken pushes other bytes under the id of another product.
 func TestLimitedToken(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		ours := breakpad(1, 100)
 		theirs := content{ours.path, append(bytes.Clone(ours.bytes), "PUBLIC 9000 0 other\n"...)}
 		n.push("ours", ours)

@@ -70,7 +70,7 @@ func TestNeededFiles(t *testing.T) {
 // the request has the same effect as the policy.
 func TestRequireLines(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		elf := func(name, as string) content {
 			b, err := os.ReadFile(filepath.Join("../internal/symfile/elf/testdata", name))
 			if err != nil {
@@ -110,4 +110,14 @@ func TestRequireLines(t *testing.T) {
 		_, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "x", Product: "app", Version: "1", Require: []string{"types"}})
 		wantError(t, "open that requires types", err, catalog.ErrInvalid)
 	})
+}
+
+// startClusterWithoutLines starts a cluster whose policy accepts packages without any line information.
+func startClusterWithoutLines(t *testing.T, k int) []*testNode {
+	t.Helper()
+	nodes := startCluster(t, k)
+	if _, err := nodes[0].c.SetPolicy(t.Context(), api.PolicyRequest{Allow: &[]string{validate.CodeNoLines}}); err != nil {
+		t.Fatal(err)
+	}
+	return nodes
 }

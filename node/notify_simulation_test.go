@@ -170,9 +170,9 @@ func (s *notifySimulation) retry(p *simulatedPush, fails bool) {
 }
 
 func (s *notifySimulation) validate(p *simulatedPush, fails bool, start func(*testNode)) {
-	n, policy := s.leader(), catalog.Policy{}
+	n, policy := s.leader(), catalog.Policy{Allow: []string{simulatedCode}}
 	if fails {
-		policy.Deny = []string{simulatedCode}
+		policy = catalog.Policy{Deny: []string{simulatedCode}}
 	}
 	_, err := n.leader.Propose(s.t.Context(), raftfsm.ChangeSettings{Policy: &policy})
 	s.must(err)

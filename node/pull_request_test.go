@@ -17,7 +17,7 @@ import (
 func TestSameIDAsPullRequest(t *testing.T) {
 	const code = "GEN-SAME-ID"
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		pullRequest, deny := map[string]string{catalog.LabelChange: "7"}, &catalog.Policy{Deny: []string{code}}
 		for i, tt := range []struct {
 			name   string

@@ -16,7 +16,7 @@ import (
 // TestReleaseWithSameID pushes builds with one timestamp and size, so that debuggers get the first for all.
 func TestReleaseWithSameID(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		push := func(version string, build byte, certificate []byte) catalog.PackageID {
 			records := []symfiletest.CodeView{{GUID: symid.GUID{build}, Age: 1, Path: "pay.pdb"}}
 			image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: records, Certificate: certificate}.Bytes()}
@@ -46,7 +46,7 @@ func TestReleaseWithSameID(t *testing.T) {
 // TestLastingGapOnAllNodes purges the only version with a program before the leader has recorded the gap.
 func TestLastingGapOnAllNodes(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 3)
+		nodes := startClusterWithoutLines(t, 3)
 		push := func(version, name string) catalog.PackageID {
 			records := []symfiletest.CodeView{{GUID: symid.GUID{version[0]}, Age: 1, Path: name + ".pdb"}}
 			image := content{name + ".dll", symfiletest.PE{Timestamp: uint32(version[0]), Records: records}.Bytes()}
@@ -78,7 +78,7 @@ func TestLastingGapOnAllNodes(t *testing.T) {
 // TestAcceptLongPaths accepts more paths than fit into one request.
 func TestAcceptLongPaths(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		records := []symfiletest.CodeView{{GUID: symid.GUID{1}, Age: 1, Path: "pay.pdb"}}
 		image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: records}.Bytes()}
 		n.finish(n.openAs(api.OpenRequest{IdempotencyKey: "1", Product: "shop", Version: "1"}, image), image)

@@ -333,7 +333,8 @@ func (s *releaseSimulation) pushFiles(product, version string, labels map[string
 	time.Sleep(time.Millisecond) // package IDs sort by time
 	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product], Origin: s.origin})
 	key := fmt.Sprint(time.Now().UnixNano())
-	opened, err := s.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels)})
+	policy := &catalog.Policy{Allow: []string{"GEN-NOLINES"}} // some teams push a binary before its debug file
+	opened, err := s.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels), Policy: policy})
 	s.check(err)
 	_, err = s.ingester.AddFiles(ctx, opened.Package, api.AddFilesRequest{Files: entries})
 	s.check(err)

@@ -21,7 +21,7 @@ import (
 // the link. The first program is still served. A program with other code and the same id fails.
 func TestAlteredAfterLink(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		linked, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.so")
 		if err != nil {
 			t.Fatal(err)
@@ -138,7 +138,7 @@ func TestAlteredAtOnce(t *testing.T) {
 // TestOldPDB expects that the finding about a PDB of another build names the version that has pushed it.
 func TestOldPDB(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		old := content{"pay.pdb", symfiletest.PDB{GUID: symid.GUID{1}, Age: 1}.Bytes()}
 		image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: []symfiletest.CodeView{{GUID: symid.GUID{2}, Age: 1, Path: "pay.pdb"}}}.Bytes()}
 		first := n.await(n.push("old", old))

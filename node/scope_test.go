@@ -16,7 +16,7 @@ import (
 // TestScopeOfFindingsAndPeers expects that neither a finding nor another node tells a limited reader about other products.
 func TestScopeOfFindingsAndPeers(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
+		n := startClusterWithoutLines(t, 1)[0]
 		old := content{"pay.pdb", symfiletest.PDB{GUID: symid.GUID{1}, Age: 1}.Bytes()}
 		image := content{"pay.dll", symfiletest.PE{Timestamp: 1, Records: []symfiletest.CodeView{{GUID: symid.GUID{2}, Age: 1, Path: "pay.pdb"}}}.Bytes()}
 		rival := content{"pay.pdb", symfiletest.PDB{GUID: symid.GUID{1}, Age: 1, Unused: 1}.Bytes()}

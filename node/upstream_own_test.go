@@ -62,7 +62,7 @@ func (n *testNode) purgeNow(id catalog.PackageID) {
 
 func TestOwnUpstream(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		inSteps(t, startCluster(t, 3), []step{
+		inSteps(t, startClusterWithoutLines(t, 3), []step{
 			{"former server", testFormerServer},
 			{"stripped PDB", testOwnHasBetterPDB},
 			{"purge", testPurgeBeatsOwn},

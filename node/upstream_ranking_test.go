@@ -14,7 +14,7 @@ import (
 // TestUpstreamBeatsStrippedFile checks that downloads and symbolication both use the better of a pushed file and an upstream's file.
 func TestUpstreamBeatsStrippedFile(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
+		nodes := startClusterWithoutLines(t, 1)
 		n := nodes[0]
 		former, remove := addVendor(t, nodes, formerServer)
 		defer remove()

@@ -191,7 +191,7 @@ func TestSitePassesOnCachedFiles(t *testing.T) {
 
 func TestUpstreamFilesAreRanked(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 2) // each file's home node, and a node that forwards to it
+		nodes := startClusterWithoutLines(t, 2) // each file's home node, and a node that forwards to it
 		first, removeFirst := addVendor(t, nodes, formerServer)
 		defer removeFirst()
 		second, removeSecond := addVendor(t, nodes, catalog.Upstream{Name: "second", Protocol: catalog.ProtocolSymSrv, Own: true})

@@ -16,7 +16,7 @@ import (
 
 func TestUpstreamStores(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		inSteps(t, startCluster(t, 1), []step{
+		inSteps(t, startClusterWithoutLines(t, 1), []step{
 			{"collected checksums", testCollectedChecksums},
 			{"shipped library", testShippedLibrary},
 		})

@@ -64,7 +64,7 @@ eval "$steps"
 symkeep status
 
 podman exec symkeep symkeep token create --role pusher build >token
-push=(push --server https://10.9.8.7:8480 --ca ca.crt --product symkeep --version 1 bin/symkeep)
+push=(push --server https://10.9.8.7:8480 --ca ca.crt --product symkeep --version 1 --allow GEN-NOLINES bin/symkeep)
 symkeep "${push[@]}" && { echo "the node accepted a push without a token"; exit 1; }
 symkeep "${push[@]}" --token-file token
 for system in ${systems//\//-}; do

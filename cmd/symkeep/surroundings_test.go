@@ -42,7 +42,7 @@ func TestSurroundings(t *testing.T) {
 			s := startNode(t)
 			breakIt(t, s)
 			sym := filepath.Join(t.TempDir(), "a.sym")
-			if err := os.WriteFile(sym, []byte("MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\nFUNC 1000 10 0 main\n"), 0o644); err != nil {
+			if err := os.WriteFile(sym, []byte("MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\nFILE 0 a.c\nFUNC 1000 10 0 main\n1000 10 1 0\n"), 0o644); err != nil {
 				t.Fatal(err)
 			}
 			push := program(t, t.TempDir(), nil, "push", "--server", s.url, "--product", "p", "--version", "1", "--timeout", "1m", sym)

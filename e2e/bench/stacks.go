@@ -157,7 +157,7 @@ func (s *stackTrial) push(ctx context.Context, paths []string) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	_, err := s.node.pushWith(ctx, paths...)
+	_, err := s.node.pushWith(ctx, append([]string{"--allow", "GEN-NOLINES"}, paths...)...) // system libraries have no lines
 	return err
 }
 

@@ -90,7 +90,7 @@ func (c *client) pushWindowsFiles(ctx context.Context) {
 		}
 	}
 	cmd := exec.CommandContext(ctx, c.bin, "push", "--server", strings.Join(c.someURLs(), ","), "--product", shareProduct,
-		"--version", fmt.Sprint(c.random.Uint32()), "--label", "tag=", dir)
+		"--version", fmt.Sprint(c.random.Uint32()), "--label", "tag=", "--allow", "GEN-NOLINES", dir)
 	cmd.Env = append(os.Environ(), raceLog(c.dir).Env(), "SYMKEEP_CONFIG_DIR="+c.dir)
 	if cmd.Run() == nil {
 		c.tally.count("shares", "push")

@@ -19,7 +19,7 @@ type FindingFacts struct {
 // A Reason says why a finding has another severity than its code usually has.
 type Reason string
 
-// The reasons. Their values are stored. All but the last make a finding informational.
+// The reasons. Their values are stored. All but the last two make a finding informational.
 const (
 	ReasonLauncher      Reason = "launcher"       // the file is the .NET launcher
 	ReasonRuntime       Reason = "runtime"        // a runtime library, or another launcher
@@ -32,6 +32,7 @@ const (
 	ReasonSameCode      Reason = "same-code"      // debuggers get another file with the same code
 	ReasonNoCode        Reason = "no-code"        // the binary has no code, so it needs no debug information
 	ReasonNothingServed Reason = "nothing-served" // the finding is an error, because the package has no file that can be served
+	ReasonNoLines       Reason = "no-lines"       // the finding is an error, because no binary in the package has line information
 )
 
 // A Variant tells apart the meanings of a code that has several.

@@ -108,6 +108,8 @@ func TestAllowable(t *testing.T) {
 		switch {
 		case c.Fixed != "" || c.Code == "GEN-MORE":
 			continue
+		case c.Code == validate.CodeNoLines: // allowing it turns the check off: see TestNeedsSomeLines
+			continue
 		case files == nil:
 			if c.Severity == catalog.Error {
 				t.Errorf("%s: an error without a sample", c.Code)

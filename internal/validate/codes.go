@@ -42,7 +42,7 @@ var Codes = []Code{
 	{"GEN-ALIAS", catalog.Info, 0, "a binary contains a SONAME, install name or debug file name that differs from its own name; upstreams receive neither name", ""},
 	{"GEN-EMBEDS", catalog.Info, 0, "the file embeds source code, so debuggers can download it only with a token that may read sources",
 		"Give developers a debugger token, or build without embedded sources so that the symbols need none"},
-	{"GEN-NOLINES", catalog.Warning, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary; reported only with `symkeep push --require lines` or a policy that denies this code, and not an error if another package provides the line information",
+	{"GEN-NOLINES", catalog.Error, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary; reported if no binary in the package has any, or for each binary with `symkeep push --require lines`, unless an earlier package provides the line information",
 		"Push the debug file, PDB or dSYM from the same build, or compile with -g or /Zi" + thirdPartyAdvice},
 	{"GEN-FEWLINES", catalog.Warning, MissingLines | UselessLines, "less than 2% of the code has line information, and that part does not appear to be application code",
 		"Compile all of your sources with -g (MSVC: /Zi); if you use link-time optimization on macOS or iOS, link with -Wl,-object_path_lto,FILE so that dsymutil can find the debug info"},

@@ -40,7 +40,7 @@ func Excuse(findings []catalog.Finding, product string, waived bool) {
 }
 
 // IsWaivableError reports whether a waiver for the file would excuse an error. Such an error comes from `--require lines`, or from a
-// package in which no file has an ID.
+// package in which no file has an ID or line information.
 func IsWaivableError(f catalog.Finding) bool {
 	if f.Severity != catalog.Error {
 		return false

@@ -12,7 +12,7 @@ import (
 
 // CodeNoLines is the check that `--require lines` denies. Which other code a program without
 // line information gets depends on its format and on how it was built; this one covers all of
-// them. It is made only where a policy denies it.
+// them. It is made only where a policy denies it, or where no binary has lines: see somelines.go.
 const CodeNoLines = "GEN-NOLINES"
 
 // A program is code that should have line information: an image, or one slice of a Mach-O
@@ -79,8 +79,13 @@ func checkLines(p *pkg) error {
 			if len(without) > 0 || x.loneHalf(s) {
 				p.requireLines(s, without)
 			}
-		case len(without) > 0:
-			p.warnOfLines(s, without, x)
+		default:
+			if len(without) > 0 {
+				p.warnOfLines(s, without, x)
+			}
+			if !s.BuildSystem && exempt.Of(binary) == catalog.NotExempt {
+				p.survey.add(s, without, x)
+			}
 		}
 		s.noteMisleadingName()
 	}
@@ -145,9 +150,16 @@ func (s *subject) adviceOnLines(cause catalog.Finding) string {
 	return "Compile with -g, and push the unstripped binary or its debug file"
 }
 
-// requireLines reports a program that has no lines under the one code for all formats. What
-// other checks found out about the missing debug data becomes part of the message.
+// requireLines reports a program that has no lines under the one code for all formats.
 func (p *pkg) requireLines(s *subject, without []program) {
+	text, cause := s.whyNoLines(without)
+	p.drop(s, append([]string{"MO-OSO"}, debugMissing...)...)
+	s.addMissingLines(CodeNoLines, text, cause)
+	p.needLines(s, CodeNoLines, without)
+}
+
+// whyNoLines returns the text of CodeNoLines, which includes what other checks found out about the missing debug data.
+func (s *subject) whyNoLines(without []program) (text string, cause catalog.Finding) {
 	reason, cause := " in the package", catalog.NewFinding("", "", "")
 	ref := slices.IndexFunc(s.Refs, func(r Ref) bool { return r.Kind == RefPDB || r.Kind == RefPortablePDB || r.Kind == RefDebugLink })
 	missing := slices.IndexFunc(s.found, func(l located) bool { return slices.Contains(debugMissing, l.Code) })
@@ -161,9 +173,7 @@ func (p *pkg) requireLines(s *subject, without []program) {
 		cause.Facts.DebugFile = s.Refs[ref].Name
 		reason += "; its debug file is " + quote(s.Refs[ref].Name)
 	}
-	p.drop(s, append([]string{"MO-OSO"}, debugMissing...)...)
-	s.addMissingLines(CodeNoLines, "no line information"+reason, cause)
-	p.needLines(s, CodeNoLines, without)
+	return "no line information" + reason, cause
 }
 
 // warnOfLines reports a program that names its functions and has no lines, unless a finding

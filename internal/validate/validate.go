@@ -80,6 +80,7 @@ type Options struct {
 	Sources bool           // source files are wanted: they are missed also where the package has none
 
 	SkippedSources string // as in catalog.SourceReport
+	SomeLines      bool   // the result of NeedsSomeLines; the caller must then call Report.SettleSomeLines
 
 	// Checked is told how many files are checked so far, from several goroutines; nil: nobody wants it.
 	Checked func(files int)
@@ -142,6 +143,9 @@ func Package(ctx context.Context, files []File, opt Options) (Report, error) {
 	}
 	p.excuseBuildSystemFiles()
 	p.requireServed()
+	if opt.SomeLines {
+		p.requireSomeLines()
+	}
 	for i := range p.found {
 		opt.Policy.Weigh(&p.found[i])
 	}
@@ -237,6 +241,7 @@ type pkg struct {
 	found    []catalog.Finding
 	sums     map[*subject]uint32 // of checksum
 	needs    []Need
+	survey   lineSurvey
 	sources  bool               // as in Options
 	skipped  string             // Options.SkippedSources
 	policy   catalog.Policy     // as in Options

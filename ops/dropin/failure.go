@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
+	"symkeep/internal/validate"
 )
 
 // notSent follows the path of a file in a failed package if a zero byte stands for its content.
@@ -27,6 +28,7 @@ func (r *run) recordFailure(ctx context.Context, cfg agent.Config, left []fileEr
 	if err != nil {
 		return err
 	}
+	cfg.Policy = catalog.Policy{Allow: []string{validate.CodeNoLines}} // this package has no transaction label, which would exempt it
 	result, err := agent.Push(ctx, cfg, servers, &leftOut{})
 	if result.Package != "" && result.Verdict != catalog.Good || errors.Is(err, catalog.ErrUnavailable) || ctx.Err() != nil {
 		return err

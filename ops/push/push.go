@@ -23,9 +23,9 @@ const excludeHelp = "PATH can be a quoted glob pattern, which works the same way
 	"only directories. Files passed directly are matched by name, and files inside an archive as\n" +
 	"ARCHIVE/PATH. Absolute patterns, and those starting with ./ or ../, also match the local path."
 
-const requireHelp = "Use --require lines to catch builds without debug info. Validation then fails if an executable or\n" +
-	"library has no line information in this package or an earlier one. Runtime libraries are exempt,\n" +
-	"and so are binaries whose gap was accepted with `symkeep release accept`."
+const requireHelp = "Validation fails if none of the binaries has line information, in this package or an earlier one.\n" +
+	"Pass --allow GEN-NOLINES to push them anyway, or --require lines to demand it for each binary.\n" +
+	"Runtime libraries are exempt, and so are binaries accepted with `symkeep release accept`."
 
 func excludeFlag(f *pflag.FlagSet, globs *[]string) {
 	f.StringArrayVar(globs, "exclude", nil, "skip files and directories that match `GLOB`, such as '*.7z'; may be repeated")
@@ -137,8 +137,8 @@ func CheckCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comman
 			"validation checks locally and does not need a server. The exit status is 3 if validation fails.\n\n" +
 			"The cluster's policy is not applied. To reproduce it, pass the codes from\n" +
 			"`symkeep cluster policy show` to --allow and --deny.\n\n" +
-			"Use --require lines to catch builds without debug info. Unlike push, this command considers only\n" +
-			"the files that you pass, not earlier packages or accepted gaps.\n\n" + excludeHelp,
+			"The check fails if none of the binaries has line information, or with --require lines, if one has\n" +
+			"none. Unlike push, it considers only the files that you pass, not earlier packages or accepted gaps.\n\n" + excludeHelp,
 		Example: "  symkeep check build/\n  symkeep check --require lines build/\n  symkeep check --json build/bin app.pdb\n  symkeep check --deny PDB-NOLINES build/\n  symkeep check --sources build/",
 		Args:    ops.Args(1, -1, "one or more PATHs"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,6 +20,7 @@ type requestLine struct {
 	End            bool           `json:"end,omitempty"`
 	Policy         catalog.Policy `json:"policy,omitzero"`
 	SkippedSources string         `json:"skipped_sources,omitempty"`
+	SomeLines      bool           `json:"some_lines,omitempty"`
 	File
 
 	Keys *keysRequest `json:"read,omitempty"` // in the only line of a request to read the keys of a file

@@ -39,6 +39,7 @@ type Validation struct {
 	Files          []File
 	Policy         catalog.Policy
 	SkippedSources string // as in validate.Options
+	SomeLines      bool   // as in validate.Options
 
 	Store    func(Result)    // called with each result that the node should store; may be nil
 	Progress func(files int) // called with the number of checked files; may be nil
@@ -67,7 +68,7 @@ func (v Validation) job(report *validate.Report) job {
 		bytes += f.Size
 	}
 	return job{
-		request:   append(lines, requestLine{End: true, Policy: v.Policy, SkippedSources: v.SkippedSources}),
+		request:   append(lines, requestLine{End: true, Policy: v.Policy, SkippedSources: v.SkippedSources, SomeLines: v.SomeLines}),
 		timeout:   timeBase + time.Duration(bytes>>20)*timePerMiB,
 		maxAnswer: answerBase + answerPerFile*int64(len(v.Files)),
 		receive:   func(l answerLine) error { return v.receive(l, report) },
@@ -109,7 +110,9 @@ func answerValidation(ctx context.Context, line requestLine, r request, a *answe
 	}
 	ctx, cancel := r.untilClosed(ctx)
 	defer cancel()
-	report, err := validate.Package(ctx, files, validate.Options{Policy: line.Policy, SkippedSources: line.SkippedSources, Memory: memory, Checked: newProgress(a).count})
+	report, err := validate.Package(ctx, files, validate.Options{
+		Policy: line.Policy, SkippedSources: line.SkippedSources, SomeLines: line.SomeLines, Memory: memory, Checked: newProgress(a).count,
+	})
 	for i := range report.Files {
 		if err := a.write(answerLine{File: &report.Files[i]}); err != nil {
 			return last, err

@@ -44,18 +44,20 @@ func (e *postponement) expired() bool {
 
 // resolveNeeds looks for missing files in other packages, and updates the report. It returns a *postponement if the verdict has to
 // wait. previous is the last such error for this package, or nil.
-func (v *Validator) resolveNeeds(p catalog.Package, job child.Validation, report *validate.Report, previous *postponement) error {
-	if len(report.Needs) == 0 {
-		return nil
+func (v *Validator) resolveNeeds(p catalog.Package, job child.Validation, report *validate.Report, previous *postponement) (err error) {
+	var pending []catalog.Package
+	var missing map[missingFinding]missingFile
+	if len(report.Needs) > 0 {
+		// Read the queue first. Otherwise both steps would miss a package that becomes good between them.
+		if pending, err = v.fsm.PendingBefore(p.CommittedIndex); err != nil {
+			return err
+		}
+		if missing, err = v.findNeeded(p, job.Files, report, job.Policy); err != nil {
+			return err
+		}
 	}
-	// Read the queue first. Otherwise both steps would miss a package that becomes good between them.
-	pending, err := v.fsm.PendingBefore(p.CommittedIndex)
-	if err != nil {
-		return err
-	}
-	missing, err := v.findNeeded(p, job.Files, report, job.Policy)
-	if err != nil {
-		return err
+	if job.SomeLines {
+		report.SettleSomeLines()
 	}
 	earlier := earlierOfProduct(p, pending)
 	if earlier == "" {
@@ -98,6 +100,9 @@ func fatalMissingFile(report *validate.Report, missing map[missingFinding]missin
 				continue
 			}
 			m, ok := missing[missingFinding{no, f.Code}]
+			if !ok && validate.IsSomeLinesError(f) { // the debug file of another binary would clear it
+				continue
+			}
 			if !ok {
 				return missingFile{}, nil
 			}

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/store/cab"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
+	"symkeep/internal/validate/exempt"
 	"symkeep/node/nodetest/childtest"
 	"symkeep/node/nodetest/clustertest"
 	"symkeep/raftfsm"
@@ -28,6 +29,8 @@ type farm struct {
 	t      *testing.T
 	pushes int
 	blobs  sync.Map // packed bytes by digest
+
+	waiversOf func(context.Context, string) (exempt.Waivers, error)
 }
 
 func runFarm(t *testing.T, test func(*testing.T, *farm)) {
@@ -43,7 +46,7 @@ func (f *farm) start() {
 	for _, self := range []catalog.NodeID{"a", "b"} {
 		f.Apply(raftfsm.PutMember{Member: catalog.Member{ID: self, Name: string(self), PeerAddr: string(self) + ":1", HTTPAddr: "a:1", GossipAddr: "a:2"}})
 		v := newTestValidator(f.t, f.Cluster, childtest.Command(f.t, "none"))
-		v.cfg.Self = self
+		v.cfg.Self, v.cfg.WaiversOf = self, f.waiversOf
 		fetchFrom(f.t, v, blobServer{blob: func(_ context.Context, d catalog.Digest) (io.ReadCloser, int64, error) {
 			stored, _ := f.blobs.Load(d)
 			packed := stored.([]byte)
@@ -127,7 +130,7 @@ func TestOvertakingPackageWaits(t *testing.T) {
 		needsLines := f.push("app", "tiny.stripped", validate.CodeNoLines)
 		needsDWZ := f.push("app", "alt.so")
 		otherProduct := f.push("shop", "tiny.stripped", validate.CodeNoLines)
-		needsNothing := f.push("app", "tiny.stripped")
+		needsNothing := f.push("app", "tiny.stripped", validate.CodePrivate) // so it needs no lines
 		f.start()
 		f.expect(catalog.StateCommitted, needsLines, needsDWZ)
 		f.expect(catalog.StateFailed, beforeDebug, otherProduct)

@@ -239,7 +239,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	policy := validate.EffectivePolicy(p.Product, catalog.PolicyOf(p.Policy), catalog.PolicyOf(v.fsm.Settings().Policy)) // later changes apply to later packages
 	count, end := v.checked.begin(p.ID)
 	defer end()
-	job := child.Validation{Files: files, Policy: policy, SkippedSources: p.Sources.Skipped, Progress: count}
+	job := child.Validation{Files: files, Policy: policy, SkippedSources: p.Sources.Skipped, SomeLines: validate.NeedsSomeLines(p, policy), Progress: count}
 	report, err := v.checkFiles(ctx, job)
 	if err != nil {
 		return verdict, err

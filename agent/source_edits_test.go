@@ -56,7 +56,7 @@ func TestPrivate(t *testing.T) {
 		"/home/u/.cargo/registry/src/a/lib.rs": false, "/usr/include/c++/12/vector": false, "/w/credentials.c": false, "/w/parse.y": false,
 		"/w/obj/.NETCoreApp,Version=v8.0.AssemblyAttributes.cs": false,
 	} {
-		if got := private(path); got != want {
+		if got := private(path) || isForeign(path); got != want {
 			t.Errorf("private(%q) = %t", path, got)
 		}
 	}

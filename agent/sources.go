@@ -56,20 +56,10 @@ func addSources(ctx context.Context, files []File, from *Sources, dir *extract.D
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &collector{
-		ctx: ctx, roots: from.Roots, byKey: map[symid.IndexKey]*File{}, taken: map[string]bool{}, edited: map[string]bool{},
-		wishes: map[string]*wish{}, replaced: map[string]bool{}, unchecked: map[string]uncheckedSource{},
-	}
-	for i := range files {
-		for _, k := range files[i].Identity.Keys {
-			c.byKey[k.Key.Index()] = &files[i]
-		}
-	}
+	c := newCollector(ctx, files, from.Roots)
 	defer c.common.Close()
-	for i := range files {
-		if err := c.collect(&files[i]); err != nil {
-			return nil, nil, err
-		}
+	if err := c.collectAll(files); err != nil {
+		return nil, nil, err
 	}
 	if err := c.searchArchives(files, dir); err != nil {
 		return nil, nil, err
@@ -84,6 +74,12 @@ func addSources(ctx context.Context, files []File, from *Sources, dir *extract.D
 		}
 	}
 	r := c.summary()
+	if r.NoneFound {
+		if c.suggested, err = c.findRoot(files); err != nil {
+			return nil, nil, err
+		}
+	}
+	c.addAdvice(r)
 	note, err := indexSources(ctx, files, c.files, server, dir)
 	if err != nil {
 		return nil, nil, err
@@ -121,12 +117,29 @@ type collector struct {
 	unitHere bool
 	unmapped string // the first placeholder, such as /_, that missing files begin with and that has no root
 
+	own       map[string]bool // the named files, without those of the toolchain, the system and the build system; by path of symid.CleanSource
+	suggested *SourceRoot     // see findRoot
+
 	unchecked   map[string]uncheckedSource // by path of symid.CleanSource
 	withoutSums []*File                    // the binaries that name source files without a checksum
 
 	wishes    map[string]*wish // to look for in archives, by path of symid.CleanSource
 	wishBytes int              // of their names
 	replaced  map[string]bool  // ignored files of archives, by path, that became source files
+}
+
+// newCollector returns a collector whose field common the caller must close.
+func newCollector(ctx context.Context, files []File, roots []SourceRoot) *collector {
+	c := &collector{
+		ctx: ctx, roots: roots, byKey: map[symid.IndexKey]*File{}, taken: map[string]bool{}, edited: map[string]bool{}, own: map[string]bool{},
+		wishes: map[string]*wish{}, replaced: map[string]bool{}, unchecked: map[string]uncheckedSource{},
+	}
+	for i := range files {
+		for _, k := range files[i].Identity.Keys {
+			c.byKey[k.Key.Index()] = &files[i]
+		}
+	}
+	return c
 }
 
 // An uncheckedSource is a file that was taken without a checksum to compare with.
@@ -212,11 +225,29 @@ func (c *collector) summary() *api.ResultSources {
 		}
 	}
 	r.Report.Skipped = render.Short(render.CleanLine(strings.Join(skipped, "; ")), catalog.MaxSkipped)
-	if c.unmapped != "" {
-		left = append(left, fmt.Sprintf("the build replaced the repository's directory with %s, so add --source-root %s=DIR", c.unmapped, c.unmapped))
-	}
 	r.Reasons = strings.Join(left, "; ")
+	r.NoneFound = r.LeftOut > 0 && len(c.own) > 0 && c.countOwn() == 0
 	return r
+}
+
+// addAdvice says in a summary which root is missing, if that is known.
+func (c *collector) addAdvice(r *api.ResultSources) {
+	switch {
+	case c.suggested != nil:
+		r.SuggestedFlag = c.suggested.flag()
+		r.Reasons += "; to find them, use " + r.SuggestedFlag
+	case c.unmapped != "":
+		r.Reasons += fmt.Sprintf("; the build replaced the repository's directory with %s, so add --source-root %s=DIR", c.unmapped, c.unmapped)
+	}
+}
+
+func (c *collector) collectAll(files []File) error {
+	for i := range files {
+		if err := c.collect(&files[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // collect takes the sources of one file.
@@ -285,6 +316,10 @@ func (c *collector) sharedBy(f *File) *File {
 // that it has to come from an archive.
 func (c *collector) take(f *File, s functions.SourceFile) {
 	source := symid.CleanSource(s.Path)
+	isOwn := !f.buildSystem && !validate.IsToolchainSource(s) && !isInstalledHeader(source)
+	if isOwn && len(c.own) < catalog.MaxSourceFiles {
+		c.own[source] = true
+	}
 	if c.taken[source] || c.edited[source] && s.Sum == "" {
 		return
 	}
@@ -326,7 +361,9 @@ func (c *collector) read(f *File, s functions.SourceFile, binary *File) (why rea
 		return notFound, false
 	case !localpath.IsFile(fi) || fi.Size() == 0 || symid.CheckSource(f.Source) != nil || catalog.CheckPath(f.Path) != nil:
 		return unfit, false
-	case private(f.Local) || s.Sum == "" && isMorePrivate(fi, binary): // a checksum shows that the compiler has read the file
+	case private(f.Local) || isForeign(f.Local) && !c.isInBuildDirectory(f.Local, s.Unit, binary):
+		return confidential, false
+	case s.Sum == "" && isMorePrivate(fi, binary): // a checksum shows that the compiler has read the file
 		return confidential, false
 	case !c.fits(fi.Size()):
 		return tooMuch, false

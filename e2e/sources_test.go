@@ -250,8 +250,15 @@ func TestSourceRoots(t *testing.T) {
 		}
 	}
 	p := compiledProgram{src: dir, dir: filepath.Join(dir, "bin")}
-	p.pushSources(t, c.nodes[0].url(), "--source-root", "/usr/src/m="+dir)
-	path := "/buildid/" + p.id + "/source/usr/src/m/m.c"
+	code, r := push(t, c.nodes[0].url(), "odd", "--source-root", "/usr/src/m="+dir, p.dir)
+	if code != 1 || r.Verdict != catalog.Good || !r.Sources.NoneFound {
+		t.Fatalf("push of an edited source file = exit %d, %+v, want 1 and a good package without sources", code, r)
+	}
+	id := r.Files[0].IDs[0].BuildID
+	if status, _ := get(t, c.nodes[0], "/buildid/"+id+"/debuginfo"); status != http.StatusOK {
+		t.Errorf("GET of the debug info = %d, want 200", status)
+	}
+	path := "/buildid/" + id + "/source/usr/src/m/m.c"
 	if status, _ := get(t, c.nodes[0], path); status != http.StatusNotFound {
 		t.Errorf("GET %s = %d, want 404: it is not what was compiled", path, status)
 	}

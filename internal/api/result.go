@@ -28,6 +28,9 @@ type ResultSources struct {
 	LeftOut   int    `json:"left_out"`          // named, and not in the package
 	Reasons   string `json:"reasons,omitempty"` // why, with examples
 
+	NoneFound     bool   `json:"none_found,omitempty"`     // the package has none of the build's own source files, so push fails
+	SuggestedFlag string `json:"suggested_flag,omitempty"` // if NoneFound: a --source-root that finds some, quoted for a shell
+
 	Report    catalog.SourceReport `json:"-"` // for the server
 	IndexNote string               `json:"-"` // the part of Note that is about the source index
 }

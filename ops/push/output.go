@@ -100,6 +100,8 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return &ops.ExitError{Code: ops.ExitVerdict, Err: err}
 	case r.State == catalog.StateStuck:
 		return &ops.ExitError{Code: ops.ExitUnavailable, Err: err}
+	case r.Package != "" && r.Sources != nil && r.Sources.NoneFound:
+		return errors.Join(noSourcesError(r.Sources), err)
 	}
 	return err
 }

@@ -1,17 +1,20 @@
 package push
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/spf13/pflag"
 
 	"symkeep/agent"
+	"symkeep/internal/api"
 )
 
 const sourcesHelp = "Use --sources to upload the source files referenced by the debug info, so that debuginfod clients\n" +
 	"can show source code without a checkout. Sources are read from this machine, except for binaries\n" +
 	"in archives such as deb and rpm, whose sources come from the pushed archives. Debug info can\n" +
-	"refer to any file on this machine, so use --sources only with builds that you trust.\n\n" +
+	"refer to any file on this machine, so use --sources only with builds that you trust. If none of\n" +
+	"your source files is found, the symbols are still pushed, but the exit status is 1.\n\n" +
 	"If the sources are not at the paths recorded in the debug info, use --source-root FROM=TO to read\n" +
 	"paths under FROM from TO instead. For example, you need this after building with\n" +
 	"-ffile-prefix-map=TO=FROM. To map relative paths, use a dot as FROM."
@@ -68,4 +71,13 @@ func (s *sourceFlags) parse(servers []agent.Server) (*agent.Sources, error) {
 		from.Roots = append(from.Roots, root)
 	}
 	return from, nil
+}
+
+// noSourcesError ends a push that has uploaded its symbols, but none of the build's own source files.
+func noSourcesError(s *api.ResultSources) error {
+	const problem = "the symbols were pushed, but none of their source files: "
+	if s.SuggestedFlag != "" {
+		return errors.New(problem + "push again with " + s.SuggestedFlag)
+	}
+	return errors.New(problem + s.Reasons + "; push from the checkout that was compiled, or map its paths with --source-root")
 }

@@ -82,6 +82,7 @@ func (b *balancer) start(file string, nodes []*node, backends int, oldNew ...str
 		change(1, pair[0], pair[1])
 	}
 	change(1, "/run/haproxy/admin.sock", b.socket)
+	change(1, "\tuser haproxy\n\tgroup haproxy\n", "") // only root can change the account, and doing so would cancel Pdeathsig
 	for i, name := range []string{"sym-a 10.1.2.3:8480", "sym-b 10.1.2.4:8480", "sym-c 10.1.2.5:8480"} {
 		change(backends, "server "+name, fmt.Sprintf("server %s %s", nodes[i].name, nodes[i].http))
 	}

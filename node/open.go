@@ -120,7 +120,7 @@ func (n *Node) openCluster() (err error) {
 	})
 	n.listener = peernet.NewListener(peernet.Config{
 		Listener: n.peerLn, Cluster: n.ClusterID, Keys: n.keys, Logger: quietlog.Omit(n.log),
-		OtherCluster: n.founding.FoundedOver, WasRemoved: n.wasRemoved,
+		OtherCluster: n.founding.FoundedOver, WasRemoved: n.wasRemoved, OwnAccountOnly: n.confinement.Applies,
 	})
 	return nil
 }

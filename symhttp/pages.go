@@ -11,6 +11,8 @@ import (
 	"context"
 
 	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/api"
 )
 
 // uiRoot is the beginning of all paths of the web interface.
@@ -40,6 +42,9 @@ func (s *Server) page(rc *fasthttp.RequestCtx, target string) {
 		return
 	}
 	ctx := s.public.gate.BeginVisit(context.WithValue(s.base, browserConnKey{}, rc.Conn()), rc)
+	if _, private := s.cfg.Proxies.Client(rc); !private {
+		ctx = api.WithUnencryptedVisit(ctx)
+	}
 	r, err := s.pageRequest(rc, target)
 	if err != nil {
 		s.Fail(rc, Refuse(http.StatusBadRequest, "path %q: %v", Clip(target), err))

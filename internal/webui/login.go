@@ -2,7 +2,6 @@ package webui
 
 import (
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -49,7 +48,7 @@ func (u *UI) showLogin(w http.ResponseWriter, r *http.Request) {
 
 func (u *UI) askForToken(w http.ResponseWriter, r *http.Request, l login) {
 	l.Provider = u.signIn != nil
-	if from, err := netip.ParseAddr(r.RemoteAddr); r.TLS == nil && err == nil && !from.IsLoopback() {
+	if api.IsUnencryptedVisit(r.Context()) {
 		l.HTTPS = "https://" + r.Host + "/ui/login?" + url.Values{"next": {l.Next}}.Encode()
 	}
 	if s, err := u.server(r); err == nil {

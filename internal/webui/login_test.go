@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -22,12 +21,9 @@ func beforeLogin(debuggers string) *fakeAPI {
 func TestLoginOverPlainHTTP(t *testing.T) {
 	f := beforeLogin(api.AccessOpen)
 	r := httptest.NewRequest("GET", "http://symbols:8480/ui/login?next=/ui/cluster", nil)
-	r.RemoteAddr = "192.0.2.1"
+	wantPage(t, f.serve(r), 200, `name="token"`, "!not encrypted")
+	r = r.WithContext(api.WithUnencryptedVisit(r.Context()))
 	wantPage(t, f.serve(r), 200, "not encrypted", `href="https://symbols:8480/ui/login?next=%2Fui%2Fcluster"`, "connect a debugger", `!name="token"`)
-	r.RemoteAddr = "::1"
-	wantPage(t, f.serve(r), 200, `name="token"`, "!not encrypted")
-	r.RemoteAddr, r.TLS = "192.0.2.1", &tls.ConnectionState{}
-	wantPage(t, f.serve(r), 200, `name="token"`, "!not encrypted")
 }
 
 func TestLoginWithCookie(t *testing.T) {

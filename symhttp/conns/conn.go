@@ -29,8 +29,8 @@ type Conn struct {
 	broken atomic.Bool              // Close sends a RST, unless orderly is set
 	asked  bool                     // the client has sent a whole request
 
-	checkOwner    sync.Once // see FromForwarder
-	fromForwarder bool
+	checkOwner sync.Once // see OwnerOf
+	owner      Owner
 
 	fresh *list.Element // see freshConns, which guards both
 	from  netip.Prefix
@@ -54,17 +54,32 @@ func ClientAddr(conn net.Conn) netip.Addr {
 	return t.AddrPort().Addr().Unmap().WithZone("")
 }
 
-// FromForwarder reports whether a known proxy or port forwarder on this machine has opened a connection.
-func FromForwarder(conn net.Conn) bool {
+// An Owner is the kind of program that has opened a connection within this machine.
+type Owner int
+
+// Owners.
+const (
+	OwnAccount   Owner = iota // a client that runs under the node's account, as far as the operating system can tell
+	OtherAccount              // also if Linux doesn't know the account
+	Forwarder                 // a known proxy or port forwarder
+)
+
+// OwnerOf returns who has opened a connection from this machine. Only the first call for a connection asks the operating system.
+func OwnerOf(conn net.Conn) Owner {
 	c, ok := conn.(*Conn)
 	if !ok {
-		return false
+		return OwnAccount
 	}
 	c.checkOwner.Do(func() {
-		tcp, ok := tcpOf(c.Conn).(*net.TCPConn)
-		c.fromForwarder = ok && forwarder.IsClient(tcp)
+		switch tcp, ok := tcpOf(c.Conn).(*net.TCPConn); {
+		case !ok: // a simulated network
+		case forwarder.AccountOf(tcp) != forwarder.OwnAccount:
+			c.owner = OtherAccount
+		case forwarder.IsClient(tcp): // last, because it is slow
+			c.owner = Forwarder
+		}
 	})
-	return c.fromForwarder
+	return c.owner
 }
 
 // Encrypted reports whether requests come over TLS.

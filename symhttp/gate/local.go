@@ -18,24 +18,42 @@ var errNotLocal = forbidden("this node accepts requests without a token only fro
 	"restart a single node with --secure; in a larger cluster, run `symkeep cluster secure` on a member, create tokens, " +
 	"and run `symkeep cluster access --api token`")
 
-// isOutsider reports whether the node trusts only its own machine, and a request may come from elsewhere.
-func (g *Gate) isOutsider(rc *fasthttp.RequestCtx) bool {
+// errOtherAccount is errNotLocal for a user of this machine. A token needs no restart, and may be sent to localhost without HTTPS.
+var errOtherAccount = forbidden("this node trusts only the account that runs it: " +
+	"log in with a token from `sudo symkeep token create --data-dir DIR --role operator NAME`, where DIR is the node's data directory")
+
+// checkOutsider returns an error if the node trusts only its own account, and a request may come from someone else.
+func (g *Gate) checkOutsider(rc *fasthttp.RequestCtx) error {
 	if v := visitOf(rc); v != nil {
 		return v.outsider
 	}
-	return g.hosts.LocalOnly != nil && g.hosts.LocalOnly() && !g.isLocal(rc)
+	if g.hosts.LocalOnly == nil || !g.hosts.LocalOnly() {
+		return nil
+	}
+	if !g.looksLocal(rc) {
+		return errNotLocal
+	}
+	switch conns.OwnerOf(rc.Conn()) {
+	case conns.OtherAccount:
+		return errOtherAccount
+	case conns.Forwarder:
+		return errNotLocal
+	}
+	return nil
 }
 
-// isLocal reports whether a program on this machine has sent a request on its own behalf. A proxy acts for other machines, and
-// a browser may act for a site whose name resolves to this machine.
-func (g *Gate) isLocal(rc *fasthttp.RequestCtx) bool {
+func (g *Gate) isOutsider(rc *fasthttp.RequestCtx) bool { return g.checkOutsider(rc) != nil }
+
+// looksLocal reports whether the address and headers of a request are those of a program on this machine that acts on its own behalf.
+// A proxy acts for other machines, and a browser may act for a site whose name resolves to this machine.
+func (g *Gate) looksLocal(rc *fasthttp.RequestCtx) bool {
 	from := conns.ClientAddr(rc.Conn())
 	to, _ := rc.LocalAddr().(*net.TCPAddr)
 	own := to.AddrPort().Addr().Unmap().WithZone("")
 	if !from.IsValid() || !from.IsLoopback() && from != own {
 		return false
 	}
-	return !isForwarded(&rc.Request.Header) && g.namesListener(string(rc.Host()), own, to.Port) && !conns.FromForwarder(rc.Conn())
+	return !isForwarded(&rc.Request.Header) && g.namesListener(string(rc.Host()), own, to.Port)
 }
 
 // namesListener reports whether a Host header is one that a local client would send to an address and port of this node.

@@ -49,14 +49,14 @@ func (ps Proxies) Client(rc *fasthttp.RequestCtx) (from netip.Addr, private bool
 	}
 	from = conns.ClientAddr(rc.Conn())
 	private = encrypted(rc)
-	if !ps.trust(from) {
-		return from, private || from.IsLoopback()
+	if ps.trust(from) {
+		if proto := forwardedProto(rc); proto != "" {
+			private = strings.EqualFold(proto, "https")
+		}
+		from = ps.forwardedFor(rc, from)
 	}
-	if proto := forwardedProto(rc); proto != "" {
-		private = strings.EqualFold(proto, "https")
-	}
-	from = ps.forwardedFor(rc, from)
-	return from, private || from.IsLoopback()
+	private = private || from.IsLoopback()
+	return from, private && !reachedProxyInClear(&rc.Request.Header)
 }
 
 // forwardedFor returns the last address in X-Forwarded-For that is not a trusted proxy. Each proxy appends the address from which
@@ -76,9 +76,10 @@ func (ps Proxies) forwardedFor(rc *fasthttp.RequestCtx, from netip.Addr) netip.A
 	return from
 }
 
-// UsesHTTPS reports whether the client sent the request over HTTPS.
+// UsesHTTPS reports whether the client sent the request over HTTPS. It believes trusted proxies, and those on this machine.
 func (ps Proxies) UsesHTTPS(rc *fasthttp.RequestCtx) bool {
-	if proto := forwardedProto(rc); proto != "" && ps.trust(conns.ClientAddr(rc.Conn())) {
+	from := conns.ClientAddr(rc.Conn())
+	if proto := forwardedProto(rc); proto != "" && (ps.trust(from) || from.IsLoopback()) {
 		return strings.EqualFold(proto, "https")
 	}
 	return encrypted(rc)

@@ -18,7 +18,7 @@ type visit struct {
 	private bool // nobody else can read the request on its way
 
 	foreignHost error // the result of checkHost
-	outsider    bool  // the result of isOutsider
+	outsider    error // the result of checkOutsider
 }
 
 type visitKey struct{}
@@ -26,7 +26,7 @@ type visitKey struct{}
 // BeginVisit logs in the person who requests a page of the web interface, and returns ctx with the result. It returns no error,
 // because the page has to show it: the calls of the page fail instead.
 func (g *Gate) BeginVisit(ctx context.Context, rc *fasthttp.RequestCtx) context.Context {
-	v := &visit{foreignHost: g.checkHost(rc), outsider: g.isOutsider(rc)}
+	v := &visit{foreignHost: g.checkHost(rc), outsider: g.checkOutsider(rc)}
 	v.from, v.private = g.proxies.Client(rc)
 	v.token, v.refused = g.login(rc, HeaderSecret(&rc.Request), g.secretFailed)
 	return context.WithValue(ctx, visitKey{}, v)

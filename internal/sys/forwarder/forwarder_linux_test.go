@@ -4,30 +4,41 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/user"
-	"strconv"
 	"syscall"
 	"testing"
 
 	"symkeep/internal/sys/forwarder"
 )
 
-func TestAccounts(t *testing.T) {
+func TestOwnAccount(t *testing.T) {
+	if _, server := connect(t); forwarder.AccountOf(server) != forwarder.OwnAccount {
+		t.Errorf("AccountOf(this process) = %d, want OwnAccount", forwarder.AccountOf(server))
+	}
+}
+
+func TestOtherAccounts(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can start the clients of other accounts")
 	}
 	ln := listen(t, "127.0.0.1:0")
-	for name, want := range map[string]bool{"nobody": true, "daemon": false} {
-		account, err := user.Lookup(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		uid, _ := strconv.Atoi(account.Uid)
+	for _, uid := range []uint32{1, 4321, 65534} {
 		cmd := exec.Command("/proc/self/exe") // the account may not be allowed to enter the program's directory
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid)}}
-		if got := forwarder.IsClient(connectFrom(t, ln, cmd)); got != want {
-			t.Errorf("IsClient(a program of %s) = %t, want %t", name, got, want)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uid}}
+		if got := forwarder.AccountOf(connectFrom(t, ln, cmd)); got != forwarder.OtherAccount {
+			t.Errorf("AccountOf(a program of user %d) = %d, want OtherAccount", uid, got)
 		}
+	}
+}
+
+// TestRootIsAnotherAccount connects as root, and then asks as another user.
+func TestRootIsAnotherAccount(t *testing.T) {
+	_, server := connect(t)
+	if os.Geteuid() != 0 || syscall.Seteuid(4321) != nil {
+		t.Skip("only root can change its account")
+	}
+	defer syscall.Seteuid(0)
+	if got := forwarder.AccountOf(server); got != forwarder.OtherAccount {
+		t.Errorf("AccountOf(root) = %d, want OtherAccount", got)
 	}
 }
 
@@ -56,6 +67,9 @@ func TestClientHasLeft(t *testing.T) {
 		_, _ = server.Read(make([]byte, 1)) // waits for the end
 		if got := forwarder.IsClient(server); got != tt.want {
 			t.Errorf("IsClient after a %s = %t, want %t", name, got, tt.want)
+		}
+		if got := forwarder.AccountOf(server); (got == forwarder.UnknownAccount) != tt.want {
+			t.Errorf("AccountOf after a %s = %d, want UnknownAccount: %t", name, got, tt.want)
 		}
 	}
 }

@@ -2,9 +2,8 @@
 
 package forwarder
 
-import (
-	"net"
-	"net/netip"
-)
+import "net/netip"
 
-func isClient(*net.TCPConn, netip.AddrPort, netip.AddrPort) bool { return false }
+func accountOf(_, _ netip.AddrPort) Account { return OwnAccount }
+
+func isClient(_, _ netip.AddrPort) bool { return false }

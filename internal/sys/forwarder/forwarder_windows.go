@@ -2,7 +2,6 @@ package forwarder
 
 import (
 	"encoding/binary"
-	"net"
 	"net/netip"
 	"slices"
 	"unsafe"
@@ -25,7 +24,9 @@ var (
 	rows6 = rowLayout{family: windows.AF_INET6, size: 56, local: 0, localPort: 20, remote: 24, remotePort: 44, pid: 52} // MIB_TCP6ROW_OWNER_PID
 )
 
-func isClient(_ *net.TCPConn, client, server netip.AddrPort) bool {
+func accountOf(_, _ netip.AddrPort) Account { return OwnAccount }
+
+func isClient(client, server netip.AddrPort) bool {
 	pid, found := ownerOf(client, server)
 	return found && isProgram(programName(pid))
 }

@@ -13,7 +13,7 @@ func socketName(inode uint32) string { return fmt.Sprintf("socket:[%d]", inode) 
 
 // socketsOfForwarders returns the open files of the forwarders that this process may inspect: those of its own account, or all for root.
 func socketsOfForwarders() (names []string) {
-	all, _ := procfs.AllProcs() // without /proc, only the accounts are known
+	all, _ := procfs.AllProcs() // without /proc, no program is known
 	for _, p := range all {
 		if known.isForwarder(p) {
 			targets, _ := p.FileDescriptorTargets()

@@ -37,6 +37,8 @@ type Config struct {
 	OtherCluster func(err error)
 	// WasRemoved reports whether a node was removed from the cluster. It may be nil.
 	WasRemoved func(ctx context.Context, id catalog.NodeID) bool
+	// OwnAccountOnly reports whether other accounts on this machine need the cluster key. It may be nil.
+	OwnAccountOnly func() bool
 }
 
 // A Listener accepts connections on the peer address. If there is a cluster key, it authenticates the other node. It does
@@ -104,13 +106,17 @@ func (l *Listener) dispatch(ctx context.Context, raw net.Conn) {
 	if err == nil && plain != nil {
 		l.cfg.Logger.Warn("rejected peer connection", "peer", raw.RemoteAddr().String(), "err", plain)
 		if kind == peerapi.KindHTTP {
-			refuseWithoutKey(nodeauth.Bare(conn))
+			refuseRequest(nodeauth.Bare(conn), nodeauth.ErrPlain)
 		}
 		raw.Close()
 		return
 	}
 	if err != nil {
 		l.refuse(raw, err)
+		return
+	}
+	if caller.Node == "" && !l.admitAccount(raw, kind) {
+		raw.Close()
 		return
 	}
 	if caller.Node != "" && !joins && l.cfg.WasRemoved != nil && l.cfg.WasRemoved(ctx, caller.Node) {
@@ -160,12 +166,12 @@ func (l *Listener) refuse(conn net.Conn, err error) {
 	}
 }
 
-// refuseWithoutKey refuses a request of a node without a cluster key. It reads the request first, because HTTP clients ignore an
+// refuseRequest refuses a request of a node without a cluster key. It reads the request first, because HTTP clients ignore an
 // answer that arrives before they have sent the request.
-func refuseWithoutKey(conn net.Conn) {
+func refuseRequest(conn net.Conn, reason error) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := http.ReadRequest(bufio.NewReader(io.LimitReader(conn, 64<<10))); err == nil {
-		answerError(conn, api.CodeRefused, nodeauth.ErrPlain.Error())
+		answerError(conn, api.CodeRefused, reason.Error())
 	}
 }
 

@@ -57,7 +57,7 @@ func TestClusterSecure(t *testing.T) {
 	if err := os.Link(filepath.Join(leader.dir, "security", "ca.crt"), authority); err != nil {
 		t.Fatal(err)
 	}
-	rotation := startSymkeep(t, "cluster", "key", "rotate", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
+	rotation := startSymkeep(t, "cluster", "key", "rotate", "--yes", "--server", strings.ReplaceAll(all, "http:", "https:"), "--ca", authority)
 	eventually(t, "cluster key rotate names the member that is away", func() error {
 		if said := rotation.stderr.String(); !strings.Contains(said, "waiting: "+away.name+" is not responding") {
 			return fmt.Errorf("it printed %q", said)

@@ -77,6 +77,9 @@ func needSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return Usage("no command given: expected one of %s", all)
 	}
+	if advice := explainMissing(cmd, args[0]); advice != "" && len(closest(args[0], commandNames(cmd))) == 0 {
+		return Usage("unknown command %q: %s", args[0], advice)
+	}
 	if near := suggestCommands(cmd, args[0]); len(near) > 0 {
 		return Usage("unknown command %q, did you mean %s?", args[0], strings.Join(near, " or "))
 	}

@@ -39,7 +39,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 }
 
 // suggestCommands returns what may have been meant by the name of a command that cmd does not have:
-// one of its own, cmd itself, or else the path of one elsewhere.
+// one of its own, cmd itself, or else the path of a harmless one elsewhere.
 func suggestCommands(cmd *cobra.Command, name string) []string {
 	if near := closest(name, commandNames(cmd)); len(near) > 0 {
 		return near
@@ -54,7 +54,7 @@ func suggestCommands(cmd *cobra.Command, name string) []string {
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {
 		for _, sub := range c.Commands() {
-			if sub.IsAvailableCommand() && len(closest(name, []string{sub.Name()})) > 0 {
+			if sub.IsAvailableCommand() && isHarmless(sub) && len(closest(name, []string{sub.Name()})) > 0 {
 				paths = append(paths, "`"+sub.CommandPath()+"`")
 			}
 			visit(sub)
@@ -62,6 +62,26 @@ func suggestCommands(cmd *cobra.Command, name string) []string {
 	}
 	visit(cmd.Root())
 	return paths[:min(len(paths), maxSuggestions)]
+}
+
+// harmless has the names of the commands that delete, replace and stop nothing, in whichever group they are. Only these are suggested
+// in another group, where the same word has a different object. A new name is not suggested until it is added here.
+var harmless = []string{
+	"accepted", "alarms", "audit", "check", "compare", "create", "fetch", "find", "findings", "list", "members", "missing", "pin", "plan",
+	"preview", "push", "queue", "rules", "show", "status", "symbolicate", "test", "undelete", "usage", "verify", "version", "wait", "whoami",
+}
+
+// isHarmless reports whether a command is harmless, or is a group with such a command.
+func isHarmless(cmd *cobra.Command) bool {
+	return slices.Contains(harmless, cmd.Name()) || slices.ContainsFunc(cmd.Commands(), isHarmless)
+}
+
+// explainMissing says how to do what a missing command of a group would do. It is empty if it doesn't know.
+func explainMissing(cmd *cobra.Command, name string) string {
+	if cmd.Name() == "token" && len(closest(name, []string{"rotate", "renew", "replace", "regenerate"})) > 0 {
+		return "to replace a token, run `symkeep token create`, give the new token to its users, and then run `symkeep token revoke ID` for the old one"
+	}
+	return ""
 }
 
 // listing has the names of commands that list something.

@@ -45,6 +45,20 @@ func applyLogin(cmd *cobra.Command, lookup func(string) (string, bool)) {
 	}
 }
 
+// addDataDirFlags lets every admin command use the socket in a data directory. The help describes the flag once, for the root command.
+// Only the command line sets it, because the variable must not replace a login or a token: see applyLogin.
+func addDataDirFlags(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		addDataDirFlags(sub)
+	}
+	f := cmd.Flags()
+	if isAdminCommand(cmd) && f.Lookup("server") != nil && f.Lookup("data-dir") == nil {
+		ops.ServersOf(f).AddDataDir(f)
+		f.SetAnnotation("data-dir", ops.OnlyTyped, nil)
+		f.Lookup("data-dir").Hidden = true
+	}
+}
+
 // isAdminCommand reports whether a command can work through the socket in a data directory. The others need the routes for debuggers, or
 // a URL that other machines can use.
 func isAdminCommand(cmd *cobra.Command) bool {

@@ -30,7 +30,8 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.Long = "symkeep is a symbol server. It stores the debug symbols and binaries from your builds, and serves\n" +
 		"them to debuggers, profilers and crash analysis tools.\n\n" +
 		"To get started, run `symkeep node` to start a server, `symkeep login` to connect to it, and\n" +
-		"`symkeep push` to upload a build. Commands use your saved login unless you pass --server.\n\n" +
+		"`symkeep push` to upload a build. Commands use your saved login unless you pass --server.\n" +
+		"On a node, root can run admin commands without a token by passing --data-dir DIR instead.\n\n" +
 		"Most flags can also be set in the environment (--http-addr becomes SYMKEEP_HTTP_ADDR) or in the\n" +
 		"YAML file given with --config. Flags override environment variables, which override the file.\n" +
 		"Flags marked \"command line only\" cannot be set in either way.\n\n" +
@@ -76,6 +77,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.AddCommand(cluster.Command(env), find.Command(env), fetch.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, push.CILabels(lookup)))
 	root.AddCommand(symbolicate.Command(env), upstream.Command(env), fetch.DSYMCommand(env))
 	root.AddCommand(shortcut(cluster.Command(env), "status"))
+	addDataDirFlags(root)
 	return root
 }
 

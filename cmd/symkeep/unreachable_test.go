@@ -29,7 +29,7 @@ var requiredArguments = map[string]string{
 	"bucket set":              "s3://symbols",
 	"cluster drain":           "n2",
 	"cluster join":            "127.0.0.1:1",
-	"cluster key rotate":      "--timeout 1s",
+	"cluster key rotate":      "--yes --timeout 1s",
 	"cluster layout apply":    "--replicas 2 --yes",
 	"cluster layout plan":     "--replicas 2",
 	"cluster mail set":        "--to a@example.org",

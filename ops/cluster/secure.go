@@ -83,7 +83,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 		say(text)
 		exposed = exposed || last.WasPlain
 		if goal == api.KeysSecure && last.Done && exposed {
-			say("replacing the first key, which was sent unencrypted; if this is interrupted, run `symkeep cluster key rotate`")
+			say("replacing the first key, which was sent unencrypted; if this is interrupted, run `symkeep cluster key rotate --yes`")
 			goal = api.KeysRotate
 			return false, said, nil
 		}

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -18,13 +19,25 @@ import (
 // one. While a member is missing, the change has not started.
 func TestRotateWaits(t *testing.T) {
 	t.Parallel()
-	said := wantGoals(t, "key rotate", []api.KeysProgress{
+	said := wantGoals(t, "key rotate --yes", []api.KeysProgress{
 		{Missing: []string{"n3 does not answer"}, Links: "TLS with key a"},
 		{Links: "TLS with key a, accepts TLS with key b"},
 		{Done: true, Links: "TLS with key b"},
 	}, api.KeysRotate, api.KeysRotate, api.KeysFinish)
 	if !strings.Contains(said, "waiting: n3 does not answer") {
 		t.Errorf("the command says %q, want whom it waits for", said)
+	}
+}
+
+func TestRotateNeedsYes(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the command sent %s", r.URL) }))
+	defer s.Close()
+	var said bytes.Buffer
+	root := newRoot(ops.Env{Stdout: io.Discard, Stderr: &said})
+	root.SetArgs([]string{"cluster", "key", "rotate", "--timeout", "1s", "--server", s.URL})
+	if err := root.ExecuteContext(t.Context()); !errors.Is(err, ops.ErrNeedsYes) || !strings.Contains(said.String(), "ca.crt") {
+		t.Errorf("cluster key rotate = %v, %q, want ErrNeedsYes and what would break", err, &said)
 	}
 }
 

@@ -19,8 +19,8 @@ var errNotLocal = forbidden("this node accepts requests without a token only fro
 	"and run `symkeep cluster access --api token`")
 
 // errOtherAccount is errNotLocal for a user of this machine. A token needs no restart, and may be sent to localhost without HTTPS.
-var errOtherAccount = forbidden("this node trusts only the account that runs it: " +
-	"log in with a token from `sudo symkeep token create --data-dir DIR --role operator NAME`, where DIR is the node's data directory")
+var errOtherAccount = forbidden("this node trusts only the account that runs it: run `sudo symkeep token create --data-dir DIR --role operator NAME` " +
+	"with its data directory, then log in with that token or put it in SYMKEEP_TOKEN")
 
 // checkOutsider returns an error if the node trusts only its own account, and a request may come from someone else.
 func (g *Gate) checkOutsider(rc *fasthttp.RequestCtx) error {

@@ -26,7 +26,7 @@ func writeSettings(w io.Writer, in *input, dir *folder) error {
 	all.Sources = ""
 	for _, s := range in.subjects {
 		own := dir.describe(s)
-		all.Linux = all.Linux || own.Linux
+		all.Linux, all.CXX = all.Linux || own.Linux, all.CXX || own.CXX
 		if len(own.BuildDirs) > len(all.BuildDirs) {
 			all.BuildDirs = own.BuildDirs
 		}
@@ -107,6 +107,7 @@ func (f *folder) describe(s *subject) tools.Folder {
 	}
 	for _, m := range s.modules {
 		d.Linux = d.Linux || s.process && hasKind(m.image, symid.KindBuildID)
+		d.CXX = d.CXX || s.process && strings.HasPrefix(m.Name, "libstdc++.so")
 		if m.program != nil && m.program.dwarf && d.Sources != "" { // it needs nothing else
 			d.Files |= tools.DWARF
 		}

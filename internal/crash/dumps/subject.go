@@ -107,7 +107,7 @@ func ownKeys(path string, id validate.Identity) (Subject, error) {
 		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
 	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: debuggers cannot request this file, even if it was pushed, because it has no key: run `symkeep check %s` for details", path, path)
+		return s, fmt.Errorf("%s: debuggers cannot request this file, even if it was pushed, because it has no key: run `symkeep check FILE` on it for details", path)
 	}
 	return s, nil
 }

@@ -40,6 +40,7 @@ type Folder struct {
 	Root    string
 	Files   Files
 	Linux   bool     // a dump has ELF modules
+	CXX     bool     // one of them is libstdc++
 	Names   string   // directory with the binaries of a dump or profile under their original names; may be empty
 	Debug   string   // directory with their debug files under the same names, for Perf
 	Perf    string   // directory laid out like perf's build ID cache, for Perf and BuildIDs
@@ -132,7 +133,7 @@ func gdbBlocks(f Folder) []Block {
 	if runtime.GOOS == "linux" {
 		f.Root += ":/usr/lib/debug" // the default
 	}
-	lines := []string{"set debug-file-directory " + f.Root}
+	lines := []string{gdbNoScripts, "set debug-file-directory " + f.Root}
 	if f.Names != "" { // without a sysroot, gdb prefers the libraries of this machine, even if they are other builds
 		lines = append(lines, "set sysroot "+f.Names, "set solib-search-path "+f.Names)
 	}
@@ -141,6 +142,9 @@ func gdbBlocks(f Folder) []Block {
 		for _, dir := range f.BuildDirs {
 			lines = append(lines, "directory "+quotedPath(f.Sources+"/"+dir))
 		}
+	}
+	if f.CXX { // last, because a gdb without Python stops here
+		lines = append(lines, gdbPrinters()...)
 	}
 	return []Block{{"gdb, before it opens a file", lines}}
 }
@@ -186,7 +190,7 @@ func lldbBlocks(f Folder) []Block {
 	if f.Files == Windows && f.Names == "" { // lldb finds a PDB only beside its image
 		return nil
 	}
-	lines := []string{"settings set target.debug-file-search-paths " + quotedPath(f.Root)}
+	lines := []string{lldbNoScripts, "settings set target.debug-file-search-paths " + quotedPath(f.Root)}
 	if f.Names != "" {
 		lines = append(lines, "settings set target.exec-search-paths "+quotedPath(f.Names))
 	}

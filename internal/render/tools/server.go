@@ -81,7 +81,7 @@ func (s Server) symbolPath() string {
 
 func (s Server) windbg() Guide {
 	g := Guide{ID: "windbg", Program: "WinDbg, cdb", Where: "Type this into the command window.", Settings: []string{".sympath+ " + s.symbolPath() + "\n.reload"},
-		Note: "Run .srcfix to load source code as well, if the build was pushed with --source-index. If symbols do not load, run !sym noisy to log every request, and paste the output into the Crashes page."}
+		Note: "Run .srcfix to load source code as well, if the build was pushed with --source-index. Such a PDB contains only URLs, so decline if the debugger offers to run a command from a PDB. If symbols do not load, run !sym noisy to log every request, and paste the output into the Crashes page."}
 	if s.Token {
 		g.Where = "Type the first setting into the command window. To load source code in WinDbg or Visual Studio, add the second to the srcsrv.ini file next to srcsrv.dll. It supplies your token, which is not stored in PDBs."
 		g.Settings = append(g.Settings, "[variables]\nSYMKEEP_SOURCES="+s.storeURL())
@@ -113,6 +113,7 @@ func (s Server) lldbSource() Guide {
 	script := []string{
 		"import shlex, tempfile, urllib.request as web",
 		"f = lldb.frame.line_entry.file",
+		`assert chr(96) not in f.fullpath, "the path contains a backtick, which lldb would evaluate"`,
 		"d = tempfile.mkdtemp()",
 		`_ = web.urlretrieve("` + s.storeURL() + `/buildid/" + lldb.frame.module.GetUUIDString().replace("-", "").lower() + "/source/" + web.quote(f.fullpath.lstrip("/")), d + "/" + f.basename)`,
 		`lldb.debugger.HandleCommand("settings append target.source-map " + shlex.join([f.dirname or ".", d]))`,

@@ -80,7 +80,7 @@ func (u *UI) createOwnToken(r request) (outcome, error) {
 	}
 	req := api.PersonalTokenRequest{Name: r.param("name"), Debugger: r.param("kind") != "reader", Lifetime: lifetime}
 	t, err := u.api.CreatePersonalToken(r.Context(), req)
-	o.Text, o.Secret = fmt.Sprintf("Created the token %s. Copy it now, because it will not be shown again.", t.Label), t.Secret
+	o.notice = createdNotice(t)
 	return o, err
 }
 

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 
 	"symkeep/internal/api"
@@ -16,8 +14,7 @@ import (
 
 const tokensPath = "/ui/tokens"
 
-// debuggerRole is the choice in the form for a token that can only read symbols.
-const debuggerRole = "debugger"
+var tokenScripts = []string{"tokens.js"}
 
 // A tokensView is the content of the page on which operators manage tokens.
 type tokensView struct {
@@ -26,19 +23,13 @@ type tokensView struct {
 	Last   bool       // no other operator has a valid token
 }
 
-// Roles returns the choices for a new token. The first one is preselected.
-func (tokensView) Roles() []tag {
-	return []tag{
-		{string(catalog.RolePushOnly), "for CI jobs, cannot delete"}, {string(catalog.RolePusher), "push and manage packages"},
-		{string(catalog.RoleReader), "view packages and nodes"},
-		{debuggerRole, "download symbols only"}, {string(catalog.RoleOperator), "full access"},
-	}
-}
+// Roles returns the choices for a new token.
+func (tokensView) Roles() []tokenRole { return tokenRoles }
 
 func (u *UI) tokens(r request) (*Page, error) {
 	list, err := u.api.Tokens(r.Context())
 	if errors.Is(err, catalog.ErrUnavailable) { // the form keeps its input
-		return &Page{Title: "Tokens", Template: "tokens", Content: tokensView{}}, err
+		return &Page{Title: "Tokens", Template: "tokens", Scripts: tokenScripts, Content: tokensView{}}, err
 	}
 	if err != nil {
 		return nil, err
@@ -67,14 +58,10 @@ func (u *UI) tokens(r request) (*Page, error) {
 		t.Rows = append(t.Rows, tokenRow(token)[:len(t.Columns)])
 	}
 	v.Last = v.Revoke != nil && v.Revoke.Role == catalog.RoleOperator && !v.Revoke.Expired && operators == 1
-	return &Page{Title: "Tokens", Template: "tokens", Tables: []*Table{t, jobRuleTable(rules.Rules)}, Content: v}, nil
+	return &Page{Title: "Tokens", Template: "tokens", Tables: []*Table{t, jobRuleTable(rules.Rules)}, Scripts: tokenScripts, Content: v}, nil
 }
 
 func tokenRow(t api.Token) []Cell {
-	role := string(t.Role)
-	if t.Debugger {
-		role = debuggerRole
-	}
 	used, expires := stamp(t.Used), stamp(t.Expires)
 	if t.Used.IsZero() {
 		used = Cell{Text: "never", Unknown: true}
@@ -89,7 +76,7 @@ func tokenRow(t api.Token) []Cell {
 	if t.Owner != "" {
 		label.Note = "Owner: " + render.OwnerNames(t)
 	}
-	return []Cell{label, {Text: t.ID, Code: true}, {Text: role, Mark: "quiet"}, productsCell(t.Products, t.NoSources), stamp(t.Created), used, expires,
+	return []Cell{label, {Text: t.ID, Code: true}, {Text: roleName(t), Mark: "quiet"}, productsCell(t.Products, t.NoSources), stamp(t.Created), used, expires,
 		text("Revoke").withLink(tokensPath + "?" + url.Values{"revoke": {t.ID}}.Encode())}
 }
 
@@ -110,42 +97,6 @@ func jobRuleTable(rules []api.JobRule) *Table {
 			productsCell(rule.Products, rule.NoSources), text(rule.Issuer), text(strings.Join(claims, ", ")), text(rule.Audience), {Text: rule.ID, Code: true}})
 	}
 	return t
-}
-
-func (u *UI) createToken(r request) (outcome, error) {
-	o := outcome{Next: tokensPath}
-	req := api.TokenRequest{Label: r.param("label"), Role: catalog.Role(r.param("role")), NoSources: r.param("sources") == "closed"}
-	if req.Role == debuggerRole {
-		req.Role, req.Debugger = catalog.RoleReader, true
-	}
-	var err error
-	if req.Products, err = catalog.ParseGrantedProducts(cmp.Or(r.param("products"), "all")); err != nil {
-		return o, badInput("%s", ruleError(fmt.Errorf("products %w", err)))
-	}
-	if req.Lifetime, err = r.tokenLifetime(); err != nil {
-		return o, err
-	}
-	t, err := u.api.CreateToken(r.Context(), req)
-	o.Text, o.Secret = fmt.Sprintf("Created the token %s. Copy it now, because it will not be shown again.", t.Label), t.Secret
-	o.Warnings = slices.Concat(t.Warnings, t.Notes)
-	if t.Warning != "" {
-		o.Warnings = slices.Insert(o.Warnings, 0, t.Warning)
-	}
-	return o, err
-}
-
-// tokenLifetime returns the lifetime in a token form in milliseconds, or 0 if it has no end. A plain number counts days.
-func (r request) tokenLifetime() (int64, error) {
-	text := cmp.Or(r.param("days"), "never")
-	if _, err := strconv.Atoi(text); err == nil {
-		text += "d"
-	}
-	lifetime, err := api.ParseLifetime(text)
-	if err != nil {
-		return 0, badInput("%.40q is not a valid lifetime. Enter a number of days, a duration such as 12w or 36h, or never. The limit is 100 years.",
-			r.param("days"))
-	}
-	return lifetime.Milliseconds(), nil
 }
 
 func (u *UI) revokeToken(r request) (outcome, error) {

@@ -13,6 +13,16 @@ addEventListener("pageshow", ({persisted}) => {
   }
 });
 
+// A form with data-once ignores further clicks while it waits for the response, because the browser would discard the first response.
+// It can be sent again after an edit, in case the visitor has stopped the request.
+const sentForms = new Set();
+addEventListener("submit", (event) => { if (sentForms.has(event.target)) event.preventDefault(); }, {capture: true});
+addEventListener("submit", (event) => { // after the login check in requests.js, which submits the form again
+  if (!event.defaultPrevented && event.target.matches("[data-once]")) sentForms.add(event.target);
+});
+document.addEventListener("input", (event) => sentForms.delete(event.target.form));
+addEventListener("pageshow", () => sentForms.clear());
+
 // A button with data-copy="ID" copies the text of that element.
 document.addEventListener("click", async (event) => {
   const button = event.target.closest("[data-copy]");

@@ -72,7 +72,7 @@ func (rules clusterRules) elsewhere(ctx context.Context, r api.Result, needs []v
 		case rules.server == nil || len(queries) == api.MaxFindQueries:
 			found[m] = undecided
 		default:
-			asked, queries = append(asked, m), append(queries, api.FindQuery{Q: n.Key.Paths()[0]})
+			asked, queries = append(asked, m), append(queries, api.FindQuery{Q: n.Key.Paths()[0], Needed: true})
 		}
 	}
 	if len(queries) == 0 {

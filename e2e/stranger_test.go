@@ -222,9 +222,9 @@ func (s *strangerSite) request(method, path string, header ...string) (status in
 	return resp.StatusCode, string(whole)
 }
 
-// routes returns the routes that the node has logged, and the paths of debuggers that contain no ID.
-func (s *strangerSite) routes() []string {
-	log, _ := os.ReadFile(s.log)
+// loggedRoutes returns the routes that a node has logged, and the paths of debuggers that contain no ID.
+func loggedRoutes(t *testing.T, logPath string) []string {
+	log, _ := os.ReadFile(logPath)
 	var logged struct{ Routes []string }
 	for line := range strings.Lines(string(log)) {
 		if strings.Contains(line, `"public routes"`) && json.Unmarshal([]byte(line), &logged) == nil {
@@ -232,7 +232,7 @@ func (s *strangerSite) routes() []string {
 		}
 	}
 	if !slices.Contains(logged.Routes, "GET /api/v1/packages") || !slices.Contains(logged.Routes, "GET /ui/packages") {
-		s.t.Fatalf("the node has logged the routes %q", logged.Routes)
+		t.Fatalf("the node has logged the routes %q", logged.Routes)
 	}
 	return append(logged.Routes, "GET /metadata?key=glob&value=%2A", "GET /symbols/metadata?key=file&value=app", "GET /buildid/", "GET /buildid/5ec2e700/debuginfo",
 		"GET /app/", "GET /app/%2A/app", "GET /000Admin/server.txt", "GET /index2.txt", "POST /symbolicate/v5", "POST /source/v1")
@@ -241,7 +241,7 @@ func (s *strangerSite) routes() []string {
 var routeVariable = regexp.MustCompile(`\*|\{\w+(\.\.\.)?\}`)
 
 func (s *strangerSite) requestAllRoutes() {
-	for _, route := range s.routes() {
+	for _, route := range loggedRoutes(s.t, s.log) {
 		method, pattern, _ := strings.Cut(strings.TrimSuffix(route, "{$}"), " ")
 		next := s.pkg // the first variable is often a package, and the second a file
 		path := routeVariable.ReplaceAllStringFunc(pattern, func(string) (value string) {

@@ -39,7 +39,7 @@ func TestFailedReleaseDownloads(t *testing.T) {
 			{catalog.RolePusher, "game", 0, http.StatusOK},
 			{catalog.RolePushOnly, "game", 0, http.StatusOK},
 			{catalog.RolePusher, "game", 1, http.StatusConflict},
-			{catalog.RolePusher, "shop", 0, http.StatusConflict},
+			{catalog.RolePusher, "shop", 0, http.StatusNotFound},
 			{catalog.RoleReader, "game", 0, http.StatusConflict},
 		} {
 			if status := download(tt.role, tt.product, tt.file); status != tt.status {

@@ -14,6 +14,7 @@ import (
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/packages"
 	"symkeep/node/internal/packages/providers"
+	"symkeep/node/internal/packages/retention"
 	"symkeep/node/internal/push/ingest"
 	"symkeep/node/internal/push/validation"
 	"symkeep/node/internal/report"
@@ -200,7 +201,7 @@ func (n *Node) apiGroups(s *symhttp.Server, served *debugger.Handler) []symhttp.
 		apiv1.Revisions(func(context.Context) (api.Revisions, error) { return cluster.Revisions(n.fsm) }),
 		apiv1.Settings(n.settingsFiles()),
 		apiv1.Policy(validation.PolicySettings{Catalog: n.fsm, Leader: n.leader, Logger: n.log}),
-		apiv1.Retention(n.retainer),
+		apiv1.Retention(retention.Scoped{Service: n.retainer}),
 		apiv1.Notifications(n.notifier),
 		apiv1.Tokens(n.tokenRegistry),
 		apiv1.PersonalTokens(n.tokenRegistry),

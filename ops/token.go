@@ -39,10 +39,10 @@ func tokenCreate(env Env) *cobra.Command {
 			"Roles:\n" +
 			"  reader     view packages and the cluster's status\n" +
 			"  push-only  also push, pin and check releases, but read only public sources; use it for CI jobs\n" +
-			"  pusher     also unpin, delete and purge packages, and read all source files\n" +
+			"  pusher     also unpin, delete and purge packages, and read source files\n" +
 			"  operator   full access\n\n" +
 			"A token created with --debugger can only download symbols. Use --product to create a scoped\n" +
-			"token, which limits what a pusher can modify or what a reader or debugger can read. Use\n" +
+			"token, which can read and change only those products. A pusher also reads the product system. Use\n" +
 			"--no-sources to deny readers and debuggers access to source files.\n\n" +
 			"Tokens remain valid until they are revoked, unless you set --expires.\n\n" +
 			"This command requires the operator role. If your operator allows it, you can create a read-only\n" +
@@ -69,7 +69,7 @@ func tokenCreate(env Env) *cobra.Command {
 	r.localFlags(c.Flags())
 	f := c.Flags()
 	f.StringVar(&role, "role", "", "grant this `ROLE`: reader, push-only, pusher or operator")
-	f.StringArrayVar(&req.Products, "product", nil, "limit a pusher's write access or a reader's read access to `PRODUCT[,PRODUCT]` (default: all)")
+	f.StringArrayVar(&req.Products, "product", nil, "allow access only to `PRODUCT[,PRODUCT]` (default: all)")
 	f.BoolVar(&req.NoSources, "no-sources", false, "deny a reader access to source files")
 	f.BoolVar(&req.Debugger, "debugger", false, "create a token for debuggers, which can only read symbols")
 	f.Var(&expires, "expires", "expire the token after `TIME`, such as 90d, 12w or 36h (default never)")

@@ -41,6 +41,9 @@ func whoamiCommand(env Env) *cobra.Command {
 
 func (r whoamiResult) writeText(w io.Writer) error {
 	rows := [][]string{{"server", r.Server}, {"token", cmp.Or(r.Label, "none")}, {"role", grantText(api.Token{Role: r.Role, Products: r.Products, NoSources: r.NoSources, PusherOf: r.PusherOf})}}
+	for _, g := range r.AlsoReads {
+		rows = append(rows, []string{"reader rule", grantText(api.Token{Role: g.Role, Products: g.Products, NoSources: g.NoSources})})
+	}
 	if !r.Expires.IsZero() {
 		rows = append(rows, []string{"expires", render.Stamp(r.Expires)})
 	}

@@ -37,8 +37,8 @@
 // never let one route both add and remove, such as pin and unpin. A handler that sends file contents must obey NoSources in
 // access.ScopeOf, whatever the caller's role.
 //
-// A route refuses readers that are limited to products or have no sources, unless it is [Route.Filtered]. TestScopes in e2e then
-// needs requests for it.
+// A reader route refuses scoped tokens unless it is [Route.Filtered] or [Route.FilteredForPushers]. Such routes and all pusher routes
+// must not name a product outside access.ScopeOf. TestScopes and TestOtherProduct in e2e need requests for them.
 //
 // # Adding a group
 //

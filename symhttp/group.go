@@ -54,11 +54,28 @@ func Put(path string, role catalog.Role, audit Audit, h Handler, summary string)
 	return Route{"PUT", path, role, audit, h, summary}
 }
 
-// Filtered returns a route that also accepts readers with a limit. Its handler must read the catalog only within access.ScopeOf of
+// Filtered returns a route that also accepts scoped tokens. Its handler must read the catalog only within access.ScopeOf of
 // its context, and must share no cached answer between scopes.
 func (r Route) Filtered() Route {
 	r.filtered = true
 	return r
+}
+
+// FilteredForPushers is like Filtered, but accepts scoped tokens only if they can push. Pusher routes do so anyway.
+func (r Route) FilteredForPushers() Route {
+	r.forPushers = true
+	return r
+}
+
+// scopedRole returns the lowest role with which a scoped token may use the route. No scoped token is an operator.
+func (r Route) scopedRole() catalog.Role {
+	switch {
+	case r.filtered:
+		return catalog.RoleReader
+	case r.forPushers, r.Role == catalog.RolePusher:
+		return catalog.RolePusher
+	}
+	return catalog.RoleOperator
 }
 
 // NonDestructive returns a pusher route that also accepts push-only tokens. Whatever the request contains, its handler must not
@@ -182,15 +199,14 @@ func (s *Server) authorize(rq *Request, r *mountedRoute) error {
 	if s.public == nil {
 		return nil
 	}
-	authorize := s.public.gate.Authorize
-	if r.filtered {
-		authorize = s.public.gate.AuthorizeFiltered
-	}
 	need := r.Role
 	if r.nonDestructive {
 		need = catalog.RolePushOnly // it ranks as a pusher, and makes an error suggest this role
 	}
-	if err := authorize(rq.RequestCtx, need, r.secret); err != nil {
+	if err := s.public.gate.AuthorizeFiltered(rq.RequestCtx, need, r.secret); err != nil {
+		return err
+	}
+	if err := gate.AuthorizeScope(rq.RequestCtx, r.scopedRole()); err != nil {
 		return err
 	}
 	if r.Role == catalog.RolePusher && !r.nonDestructive {

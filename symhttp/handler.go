@@ -22,6 +22,7 @@ type Handler struct {
 
 	drains         bool // see Draining
 	filtered       bool // see Route.Filtered
+	forPushers     bool // see Route.FilteredForPushers
 	nonDestructive bool // see Route.NonDestructive
 	metadataOnly   bool // see Route.MetadataOnly
 }

@@ -39,8 +39,26 @@ type ClusterStatus struct {
 	// Replicating means that the cluster is not healthy only because nodes are fetching replicas, as they do after every push.
 	Replicating bool `json:"replicating,omitempty"`
 
+	// Partial means that the token is scoped to products, so the status has only the leader, the members and the health.
+	Partial bool `json:"partial,omitempty"`
+
 	FolderBackup FolderBackup  `json:"folder_backup,omitzero"` // as far as the members that answer know
 	Bucket       *BucketStatus `json:"bucket,omitempty"`       // nil if the cluster has none
+}
+
+// WithoutDetails returns what a job needs to wait for the cluster. It omits everything that may name a product or tell its size.
+func (st ClusterStatus) WithoutDetails() ClusterStatus {
+	brief := ClusterStatus{
+		ClusterID: st.ClusterID, AnsweredBy: st.AnsweredBy, Leader: st.Leader, Term: st.Term, Healthy: st.Healthy, Tolerates: st.Tolerates,
+		Replicas: st.Replicas, Feature: st.Feature, Replicating: st.Replicating, Partial: true, Alarms: []catalog.Alarm{}, Nodes: []NodeStatus{},
+	}
+	if !st.Healthy {
+		brief.Reasons = []string{"the cause is shown only to tokens that can read all products"}
+	}
+	for _, n := range st.Nodes {
+		brief.Nodes = append(brief.Nodes, NodeStatus{ID: n.ID, Name: n.Name, Role: n.Role, State: n.State, Version: n.Version, Feature: n.Feature})
+	}
+	return brief
 }
 
 // RunningCopies answers GET /api/v1/cluster/copies. Unlike ClusterStatus, it does not count copies on dead members.

@@ -18,6 +18,9 @@ type FindQuery struct {
 	Name string `json:"name,omitempty"`
 	// Brief omits the releases from the answer, which is faster.
 	Brief bool `json:"brief,omitempty"`
+	// Needed says that a push needs the file with this exact key. For a pusher, the node then searches all products, as validation
+	// will, and the response has nothing but the answer.
+	Needed bool `json:"needed,omitempty"`
 	// Local describes the file that the key was read from, so that the node can compare it with the pushed ones.
 	Local LocalFile `json:"local,omitzero"`
 }

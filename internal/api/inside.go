@@ -23,11 +23,13 @@ func NewInsideClient(t http.RoundTripper) *Client {
 type Identity struct {
 	Role     catalog.Role `json:"role"`
 	Label    string       `json:"label,omitempty"`    // label of the token; empty if the request had no token
-	Products []string     `json:"products,omitempty"` // that a pusher may change, or a reader may read; none means all of them
+	Products []string     `json:"products,omitempty"` // that it may read, and that a pusher may change; none means all of them
 	Expires  time.Time    `json:"expires_at,omitzero"`
 
-	NoSources bool     `json:"no_sources,omitempty"` // the client gets no source files from the API
+	NoSources bool     `json:"no_sources,omitempty"` // the client gets no source files from the API, except through PusherOf and AlsoReads
 	PusherOf  []string `json:"pusher_of,omitempty"`  // products for which a push-only token has the full pusher role
+
+	AlsoReads []catalog.Grant `json:"also_reads,omitempty"` // what the reader rules of a login allow in addition
 
 	SingleSignOn bool `json:"single_sign_on,omitempty"` // the token is a browser session that can manage personal tokens
 }
@@ -39,7 +41,16 @@ func (i Identity) Grant() catalog.Grant {
 
 // Limited reports whether the client may read only a part of the catalog.
 func (i Identity) Limited() bool {
-	return i.Grant().Scope().Limited()
+	return i.token().Scope().Limited()
+}
+
+// MayReadSources reports whether the client gets the source files of a product from the API.
+func (i Identity) MayReadSources(product string) bool {
+	return !i.NoSources || !i.token().ClosedScope().HidesSourcesOf(product)
+}
+
+func (i Identity) token() catalog.Token {
+	return catalog.Token{Grant: i.Grant(), AlsoReads: i.AlsoReads}
 }
 
 // Identity returns the permissions of this client.

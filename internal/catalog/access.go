@@ -75,7 +75,7 @@ func (r Role) base() Role {
 // Grant is what a token or a rule for CI jobs allows.
 type Grant struct {
 	Role     Role     `json:"role"`
-	Products []string `json:"products,omitempty"` // that a pusher may change, or a reader may read; none means all of them
+	Products []string `json:"products,omitempty"` // that it may read, and that a pusher may change; none means all of them
 
 	NoSources bool `json:"no_sources,omitempty"` // a reader gets no source files
 
@@ -136,8 +136,11 @@ type Token struct {
 	Owner    *TokenOwner `json:"owner,omitempty"`
 	Personal bool        `json:"personal,omitempty"` // its owner created it, and it is revoked with its trust rules
 
-	// LoginRules has the IDs of the trust rules that admitted a CI job or a person as an operator. It exists since feature level 20.
+	// LoginRules has the IDs of the trust rules that admitted a CI job or a person. It exists since feature level 20.
 	LoginRules []string `json:"login_rules,omitempty"`
+
+	// AlsoReads has the grants of the reader rules that a login has matched. It is not stored: see WithRules.
+	AlsoReads []Grant `json:"-"`
 }
 
 // TokenIDLen is the length of a token's id.

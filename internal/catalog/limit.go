@@ -9,6 +9,21 @@ type Limit []string
 // Excludes reports whether the token must not change a product.
 func (l Limit) Excludes(product string) bool { return len(l) > 0 && !slices.Contains(l, product) }
 
+// Covers reports whether l allows every product that other does.
+func (l Limit) Covers(other Limit) bool {
+	return len(l) == 0 || len(other) > 0 && !slices.ContainsFunc(other, l.Excludes)
+}
+
+// Or returns the products that either limit allows, in sorted order.
+func (l Limit) Or(other Limit) Limit {
+	if len(l) == 0 || len(other) == 0 {
+		return nil
+	}
+	both := slices.Concat(l, other)
+	slices.Sort(both)
+	return slices.Compact(both)
+}
+
 // And returns the products that both limits allow. They must have a product in common.
 func (l Limit) And(other Limit) Limit {
 	if len(l) == 0 {

@@ -12,6 +12,7 @@ import (
 type Scope struct {
 	Products  Limit // none means all of them
 	NoSources bool
+	SourcesOf []string // the products that NoSources does not apply to
 
 	// Anonymous is set for a request without a token, unless the cluster is open to it in every respect. It hides only the upstreams
 	// that need a token.
@@ -23,19 +24,86 @@ func (s Scope) Limited() bool { return len(s.Products) > 0 || s.NoSources }
 
 // Equal reports whether two scopes have the same fields.
 func (s Scope) Equal(o Scope) bool {
-	return s.NoSources == o.NoSources && s.Anonymous == o.Anonymous && slices.Equal(s.Products, o.Products)
+	sameSources := s.NoSources == o.NoSources && slices.Equal(s.SourcesOf, o.SourcesOf)
+	return sameSources && s.Anonymous == o.Anonymous && slices.Equal(s.Products, o.Products)
 }
 
-// Scope returns what a grant may read. The products of a pusher limit only its changes.
-func (g Grant) Scope() Scope {
-	if g.Role != RoleReader {
-		return Scope{}
+// HidesSourcesOf reports whether the scope hides the source code of a product.
+func (s Scope) HidesSourcesOf(product string) bool {
+	return s.Products.Excludes(product) || s.NoSources && !slices.Contains(s.SourcesOf, product)
+}
+
+// HidesAllSources reports whether the scope includes no source code at all.
+func (s Scope) HidesAllSources() bool { return s.NoSources && len(s.SourcesOf) == 0 }
+
+// Sources returns the part of the scope in which source code can be read. It must not be called if HidesAllSources.
+func (s Scope) Sources() Scope {
+	if !s.NoSources {
+		return s
 	}
-	return Scope{Products: g.Products, NoSources: g.NoSources}
+	return Scope{Products: s.SourcesOf}
 }
 
-// HasAnonymousSources reports whether the grant reads source files only where requests without a token can.
-func (g Grant) HasAnonymousSources() bool { return g.Role == RolePushOnly && len(g.PusherOf) == 0 }
+// or returns the scope that includes what either of two scopes does.
+func (s Scope) or(o Scope) Scope {
+	both := Scope{Products: s.Products.Or(o.Products)}
+	var sources Limit
+	switch {
+	case s.HidesAllSources() && o.HidesAllSources():
+		both.NoSources = true
+		return both
+	case s.HidesAllSources():
+		sources = o.Sources().Products
+	case o.HidesAllSources():
+		sources = s.Sources().Products
+	default:
+		sources = s.Sources().Products.Or(o.Sources().Products)
+	}
+	if !sources.Covers(both.Products) {
+		both.NoSources, both.SourcesOf = true, sources
+	}
+	return both
+}
+
+// Scope returns what a grant may read where source code needs no token. Besides its own products, a pusher reads the system libraries.
+func (g Grant) Scope() Scope {
+	switch g.Role.base() {
+	case RoleReader:
+		return Scope{Products: g.Products, NoSources: g.NoSources}
+	case RolePusher:
+		return Scope{Products: Limit(g.Products).Or(Limit{SystemProduct})}
+	}
+	return Scope{}
+}
+
+// ClosedScope returns what a grant may read where source code needs a token.
+func (g Grant) ClosedScope() Scope {
+	scope := g.Scope()
+	if !g.HasAnonymousSources() {
+		return scope
+	}
+	scope.NoSources = true
+	if len(g.PusherOf) == 0 {
+		return scope
+	}
+	return scope.or(Grant{Role: RolePusher, Products: g.PusherOf}.Scope())
+}
+
+// HasAnonymousSources reports whether the grant reads some source files only where requests without a token can.
+func (g Grant) HasAnonymousSources() bool { return g.Role == RolePushOnly }
+
+// Scope is Grant.Scope for the token's grant together with its AlsoReads.
+func (t Token) Scope() Scope { return t.widen(t.Grant.Scope()) }
+
+// ClosedScope is Grant.ClosedScope for the token's grant together with its AlsoReads.
+func (t Token) ClosedScope() Scope { return t.widen(t.Grant.ClosedScope()) }
+
+func (t Token) widen(scope Scope) Scope {
+	for _, g := range t.AlsoReads {
+		scope = scope.or(g.Scope())
+	}
+	return scope
+}
 
 // ClosesSources reports whether source code and the list of build IDs need a token, even if symbols do not. By default they do
 // whenever the API does.
@@ -80,6 +148,9 @@ func (a Access) Bypass(s Scope) string {
 func (a Access) GrantBypass(g Grant) string {
 	if g.Role == RolePushOnly && !a.API {
 		return "the push-only role has no effect while anyone can delete packages without a token: run `symkeep cluster access --api token`"
+	}
+	if g.Role != RoleReader { // the products of a pusher still limit its changes
+		return ""
 	}
 	return a.Bypass(g.Scope())
 }

@@ -73,13 +73,37 @@ func (r JobRule) AllowsPersonal(t Token) bool {
 
 // ReadOnly returns a reader grant that can read no more than g.
 func (g Grant) ReadOnly() Grant {
-	scope := g.Scope()
-	return Grant{Role: RoleReader, Products: scope.Products, NoSources: scope.NoSources || g.HasAnonymousSources()}
+	scope := g.ClosedScope()
+	return Grant{Role: RoleReader, Products: scope.Products, NoSources: scope.NoSources}
+}
+
+// Rules returns the IDs of the trust rules that a token comes from.
+func (t Token) Rules() []string {
+	if t.Owner != nil {
+		return t.Owner.Rules
+	}
+	return t.LoginRules
+}
+
+// WithRules returns a stored token with the permissions that depend on its trust rules. A login can also read what each of its reader
+// rules allows. A personal token reads no other products than its rules do, even if it was created while they allowed more.
+func (t Token) WithRules(rules map[string]JobRule) Token {
+	var grants []Grant
+	for _, id := range t.Rules() {
+		if rule, exists := rules[id]; exists {
+			grants = append(grants, rule.Grant)
+		}
+	}
+	switch {
+	case !t.Personal:
+		t.AlsoReads = slices.DeleteFunc(grants, func(g Grant) bool { return g.Role != RoleReader })
+	case len(t.Products) == 0 && len(grants) > 0:
+		t.Products = Token{Grant: grants[0], AlsoReads: grants[1:]}.Scope().Products
+	}
+	return t
 }
 
 // ReadsAllOf reports whether a reader with the grant g can read everything that a reader with the other grant can.
 func (g Grant) ReadsAllOf(other Grant) bool {
-	lacks := func(product string) bool { return !slices.Contains(g.Products, product) }
-	hasProducts := len(g.Products) == 0 || len(other.Products) > 0 && !slices.ContainsFunc(other.Products, lacks)
-	return hasProducts && (other.NoSources || !g.NoSources)
+	return Limit(g.Products).Covers(other.Products) && (other.NoSources || !g.NoSources)
 }

@@ -110,6 +110,9 @@ func (c *Client) Lookup(ctx context.Context, addr string, keys []symid.IndexKey)
 	if scope.NoSources {
 		path += "&no_sources=true"
 	}
+	for _, product := range scope.SourcesOf {
+		path += "&sources_of=" + url.QueryEscape(product)
+	}
 	return get[LookupResponse](ctx, c.at(addr), path)
 }
 

@@ -96,7 +96,11 @@ func Losses(change api.Change, p api.PackagesPlan) (lines []string) {
 		lines = append(lines, line)
 	}
 	if more := p.Harmed - len(p.Losses); more > 0 {
-		lines = append(lines, fmt.Sprintf("%s will lose required files", Count(more, "more package")))
+		noun := "more package"
+		if len(p.Losses) == 0 {
+			noun = "other package"
+		}
+		lines = append(lines, fmt.Sprintf("%s will lose required files", Count(more, noun)))
 	}
 	if p.Upstreams != "" {
 		lines = append(lines, p.Upstreams)

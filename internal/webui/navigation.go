@@ -51,9 +51,9 @@ type menuLink struct {
 	Current bool
 }
 
-// filteredPages are the pages for readers with a limit, with the pages below them. Other pages may show cached answers that other
+// filteredPages are the pages for scoped tokens, with the pages below them. Other pages may show cached answers that other
 // visitors have got.
-var filteredPages = []string{releasesPath, packagesPath, "/ui/modules", findPath, crashesPath, connectPath}
+var filteredPages = []string{releasesPath, packagesPath, uploadPath, "/ui/modules", findPath, crashesPath, connectPath}
 
 // mayOpen reports whether the limit of a visitor allows a page.
 func mayOpen(who api.Identity, page string) bool {

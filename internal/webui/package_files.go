@@ -115,7 +115,7 @@ func (u *UI) addFiles(r request, v *packageView) (*Table, error) {
 		if v.MayChange && v.IsSalvageable() && !validate.IsCorrupt(f.Findings) {
 			l.Download = downloadPath(v.ID, f)
 		}
-		if r.who.NoSources && f.Kind.MayBeSource() {
+		if !r.who.MayReadSources(v.Product) && f.Kind.MayBeSource() {
 			l.Download = ""
 		}
 		v.Lines = append(v.Lines, l)

@@ -185,7 +185,7 @@ func TestPackagePages(t *testing.T) {
 		"/ui/modules/a%20b.pdb":                                  {"ABC1", "/ui/packages/" + string(pageID)},
 		"/ui/modules/a":                                          {"/ui/modules/a%20b.pdb"},
 	} {
-		w := newFakeAPI(catalog.RolePusher, catalog.StateFailed).visit("GET", target)
+		w := newFakeAPI(catalog.RoleOperator, catalog.StateFailed).visit("GET", target)
 		body := w.Body.String()
 		if w.Code != http.StatusOK {
 			t.Errorf("GET %s = %d: %s", target, w.Code, body)

@@ -100,6 +100,9 @@ func writeStatus(w io.Writer, v view) error {
 	if v.ClusterID == "" {
 		return render.Wrap(w, "", fmt.Sprintf("not healthy: no cluster at %s: %s", v.from, strings.Join(v.Reasons, "; ")))
 	}
+	if v.Partial {
+		return render.Wrap(w, "", summary(v.ClusterStatus))
+	}
 	rows := [][]string{{"NAME", "ROLE", "STATE", "LEADS", "ZONE", "VERSION", "LAG", "SEEN", "DISK", "MISSING", "QUEUE"}}
 	for _, n := range v.Nodes {
 		rows = append(rows, statusRow(n, n.ID == v.Leader))

@@ -42,7 +42,7 @@ func (r *ruleFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&r.rule.Audience, "audience", "", "require `TEXT` as the token's audience; for SSO, use the client ID (default: "+oidc.Audience+", or the fixed audience of Azure Pipelines)")
 	f.StringArrayVar(&r.claims, "claim", nil, "require a `NAME=VALUE` claim, such as ref=refs/heads/main; * in VALUE matches any text; may be repeated")
 	f.StringVar(&r.role, "role", "", "grant this `ROLE`: reader, push-only, pusher or operator (required)")
-	f.StringArrayVar(&r.rule.Products, "product", nil, "limit a pusher's write access or a reader's read access to `PRODUCT[,PRODUCT]` (default: all)")
+	f.StringArrayVar(&r.rule.Products, "product", nil, "allow access only to `PRODUCT[,PRODUCT]` (default: all)")
 	f.BoolVar(&r.rule.NoSources, "no-sources", false, "deny a reader access to source files")
 	r.personalTokens = ops.LifetimeFlag(f, "personal-tokens", "let users create their own read-only tokens, valid for at most `TIME`, such as 90d")
 	f.BoolVar(&r.rule.Replace, "replace", false, "remove the existing rule with the same LABEL")

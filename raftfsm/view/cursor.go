@@ -191,8 +191,11 @@ func (c *cursor) loadSeries(g postings.Group) bool {
 			return false
 		}
 		c.group, c.series, c.ahead = g.Prefix, nil, nil
-		if !c.tx.closesGroup(g) {
+		switch scope := c.tx.scope; {
+		case !c.tx.closesGroup(g):
 			c.series = index.SeriesOf(g)
+		case !scope.HidesAllSources():
+			c.series = slices.DeleteFunc(slices.Clone(index.SeriesOf(g)), func(s postings.Series) bool { return scope.HidesSourcesOf(s.Class.Product) })
 		}
 	}
 	if c.ahead == nil {

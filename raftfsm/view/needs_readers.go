@@ -11,12 +11,12 @@ import (
 	"symkeep/raftfsm/schema"
 )
 
-// ReaderLimits returns the distinct product scopes of all reader tokens and CI job rules. It includes expired tokens, because they
-// are often renewed.
-func (views Views) ReaderLimits() (limits []catalog.Limit, err error) {
-	add := func(s catalog.Scope) {
-		if len(s.Products) > 0 {
-			limits = append(limits, slices.Sorted(slices.Values(s.Products)))
+// ReaderLimits returns the distinct product scopes of all tokens and trust rules with one of some roles. It includes expired tokens,
+// because they are often renewed.
+func (views Views) ReaderLimits(roles ...catalog.Role) (limits []catalog.Limit, err error) {
+	add := func(g catalog.Grant) {
+		if len(g.Products) > 0 && slices.Contains(roles, g.Role) {
+			limits = append(limits, slices.Sorted(slices.Values(g.Scope().Products)))
 		}
 	}
 	tokens, err := views.Tokens()
@@ -24,11 +24,11 @@ func (views Views) ReaderLimits() (limits []catalog.Limit, err error) {
 		return nil, err
 	}
 	for _, t := range tokens {
-		add(t.Scope())
+		add(t.Grant)
 	}
 	rules, err := views.JobRules()
 	for _, r := range rules {
-		add(r.Scope())
+		add(r.Grant)
 	}
 	slices.SortFunc(limits, slices.Compare)
 	return slices.CompactFunc(limits, slices.Equal), err

@@ -95,7 +95,7 @@ func (ps *Pins) Trace(ctx context.Context, doomed []catalog.PackageID, mode Trac
 
 func newTracer(pins *Pins, doomed []catalog.PackageID, mode TraceMode) (*tracer, error) {
 	views := pins.views
-	limits, err := views.ReaderLimits()
+	limits, err := views.ReaderLimits(catalog.RoleReader, catalog.RolePusher, catalog.RolePushOnly)
 	t := &tracer{
 		Needs: &Needs{byID: map[catalog.PackageID]*tracedPackage{}, atRisk: map[symid.Module][]*risk{}, saved: map[catalog.PackageID]Need{}},
 		views: views, pins: pins, mode: mode, doomed: map[catalog.PackageID]bool{},

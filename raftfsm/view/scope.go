@@ -92,11 +92,25 @@ func (tx scopedTx) hides(id catalog.PackageID) bool {
 	return !isListed
 }
 
-// closes reports whether the scope has no sources, and a candidate row may lead to one.
+// closes reports whether a candidate row may lead to source code that the scope hides.
 func (tx scopedTx) closes(k []byte) bool {
 	if !tx.scope.NoSources {
 		return false
 	}
+	if !tx.scope.HidesAllSources() && !tx.forSources().hides(catalog.PackageID(candidatePackage(k))) {
+		return false
+	}
+	return tx.mayBeSource(k)
+}
+
+// forSources returns tx within the products whose source code it may read. There must be some.
+func (tx scopedTx) forSources() scopedTx {
+	tx.scope = tx.scope.Sources()
+	return tx
+}
+
+// mayBeSource reports whether a candidate row may lead to source code.
+func (tx scopedTx) mayBeSource(k []byte) bool {
 	row := tx.Bucket(schema.BucketFiles).Get(k[len(k)-schema.PackageLen-4:])
 	if row == nil {
 		panicMissing("a file of package %q", string(candidatePackage(k)))
@@ -108,7 +122,7 @@ func (tx scopedTx) closes(k []byte) bool {
 	return catalog.FileKind(kind).MayBeSource()
 }
 
-// closesGroup reports whether closes applies to a whole group of candidates. Its files have the same key and content, so their kind
+// closesGroup reports whether closes applies to a whole group of candidates, apart from Scope.SourcesOf. Its files have the same key and content, so their kind
 // can only differ if a later version has learned the format. The oldest and the newest file therefore decide.
 func (tx scopedTx) closesGroup(g postings.Group) bool {
 	if !tx.scope.NoSources || !bytes.Equal(g.Bucket, schema.BucketCandidates) {
@@ -118,7 +132,7 @@ func (tx scopedTx) closesGroup(g postings.Group) bool {
 	defer c.Close()
 	oldest, _ := c.Seek(g.Prefix)
 	newest, _ := c.SeekBefore(g.End())
-	return tx.closes(oldest) && tx.closes(newest)
+	return tx.mayBeSource(oldest) && tx.mayBeSource(newest)
 }
 
 // skips reports whether the scope hides a candidate row.

@@ -27,10 +27,10 @@ func (views Views) SourceIn(id catalog.PackageID, path string) (c catalog.Candid
 // with the path of the key in all good packages that have a program with this build ID.
 func lookupSource(tx scopedTx, key symid.IndexKey, limit int) []catalog.Candidate {
 	asked, err := symid.ParseIndexKey(key)
-	if err != nil || tx.scope.NoSources {
+	if err != nil || tx.scope.HidesAllSources() {
 		return nil
 	}
-	tx = tx.withSeeker()
+	tx = tx.forSources().withSeeker()
 	streams := sourceStreams(tx, asked)
 	if len(streams) == 0 {
 		return nil

@@ -49,6 +49,6 @@ func whoami(ctx context.Context) (api.Identity, error) {
 	}
 	return api.Identity{
 		Role: t.Role, Label: t.Label, Products: t.Products, NoSources: access.ScopeOf(ctx).NoSources, PusherOf: t.PusherOf, Expires: t.Expires,
-		SingleSignOn: t.IsSession(),
+		AlsoReads: t.AlsoReads, SingleSignOn: t.IsSession(),
 	}, nil
 }

@@ -74,7 +74,7 @@ func (h downloads) file(rq *symhttp.Request) error {
 	if salvages && validate.IsCorrupt(f.Findings) {
 		return fmt.Errorf("file %d of package %s is corrupt: only intact files can be downloaded: %w", no, id, catalog.ErrConflict)
 	}
-	withheld, err := isWithheld(ctx, h.sender, f)
+	withheld, err := isWithheld(ctx, h.sender, p.Product, f)
 	if err != nil {
 		return err
 	}
@@ -100,9 +100,9 @@ func requireGood(p catalog.Package) error {
 	return nil
 }
 
-// isWithheld reports whether the request in ctx must not get a file, because it may not read source code.
-func isWithheld(ctx context.Context, finder SourceFinder, f catalog.File) (bool, error) {
-	if !access.ScopeOf(ctx).NoSources {
+// isWithheld reports whether the request in ctx must not get a file of a product, because it may not read source code.
+func isWithheld(ctx context.Context, finder SourceFinder, product string, f catalog.File) (bool, error) {
+	if !access.ScopeOf(ctx).HidesSourcesOf(product) {
 		return false, nil
 	}
 	if mayBeSource(f) {

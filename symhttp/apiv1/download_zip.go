@@ -120,7 +120,7 @@ func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSo
 		}
 		listed += len(page.Files)
 		for _, f := range page.Files {
-			withheld, err := isWithheld(ctx, h.entries, f)
+			withheld, err := isWithheld(ctx, h.entries, p.Product, f)
 			if err != nil {
 				return nil, err
 			}

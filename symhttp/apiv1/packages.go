@@ -45,7 +45,7 @@ func Packages(node PackageTable) symhttp.Group {
 		symhttp.Get("/api/v1/packages", reader, symhttp.Query(h.listPackages, packagesParams...), "list packages, newest first").Filtered(),
 		symhttp.Get("/api/v1/packages/*", reader, onPackage(h.showPackage, waitParam, platformsParam, protectionParam, failureParam), "show the state, verdict and findings of a package").Filtered(),
 		symhttp.Get("/api/v1/packages/*/files", reader, onPackage(h.listFiles, filesParams...), "list the files of a package with their keys").Filtered(),
-		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free"),
+		symhttp.Post("/api/v1/packages/plan", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Strict(symhttp.Change(node.PlanPackages))), "show which packages a change would affect, and how much space it would free").FilteredForPushers(),
 		symhttp.Post("/api/v1/packages/*/delete", pusher, symhttp.AuditBody, withPlan(node.DeletePackage), "delete a package"),
 		symhttp.Post("/api/v1/packages/*/purge", pusher, symhttp.AuditBody, withPlan(node.PurgePackage), "permanently delete a package and its files"),
 		symhttp.Post("/api/v1/packages/*/discard", pusher, symhttp.AuditBody, withReason(node.DiscardPackage), "end an unfinished push, so that its version no longer waits for it"),

@@ -17,7 +17,7 @@ type PolicyStore interface {
 // Policy returns the routes of /api/v1/cluster/policy.
 func Policy(node PolicyStore) symhttp.Group {
 	return group(
-		symhttp.Get("/api/v1/cluster/policy", reader, symhttp.Show(node.ShowPolicy), "show the validation policy of the cluster"),
+		symhttp.Get("/api/v1/cluster/policy", reader, symhttp.Show(node.ShowPolicy), "show the validation policy of the cluster").FilteredForPushers(),
 		symhttp.Post("/api/v1/cluster/policy", operator, symhttp.AuditBody, symhttp.Change(node.SetPolicy), "change the validation policy of the cluster"),
 	)
 }

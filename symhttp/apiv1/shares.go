@@ -20,5 +20,5 @@ func Shares(find func(ctx context.Context, number int) (api.ShareTransaction, er
 		return find(ctx, number)
 	}
 	number := openapi.InPath[int]("number", "a transaction ID in the 000Admin directory of a file share")
-	return group(symhttp.Get("/api/v1/shares/transactions/*", reader, symhttp.Query(handle, number), "show which package has a transaction number on the file shares"))
+	return group(symhttp.Get("/api/v1/shares/transactions/*", reader, symhttp.Query(handle, number), "show which package has a transaction number on the file shares").FilteredForPushers())
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 	"symkeep/symhttp/openapi"
@@ -25,7 +26,7 @@ type StatusReporter interface {
 func Status(node StatusReporter) symhttp.Group {
 	h := status{node}
 	return group(
-		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(node.ClusterStatus), "show members, disks, replicas and alarms"),
+		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(h.cluster), "show members, disks, replicas and alarms").FilteredForPushers(),
 		symhttp.Get("/api/v1/cluster/copies", reader, symhttp.Show(node.CountCopies), "count the replicas on running nodes"),
 		symhttp.Get("/api/v1/connect", gate.Anybody, symhttp.Show(node.ClientSettings), "show the cluster URL and which clients need a token"),
 		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests, testParam), "list recent debugger requests from the caller's IP address"),
@@ -35,6 +36,14 @@ func Status(node StatusReporter) symhttp.Group {
 var testParam = openapi.InQuery[string]("test", "any ID, to omit the requests from before the first call with it")
 
 type status struct{ node StatusReporter }
+
+func (h status) cluster(ctx context.Context) (api.ClusterStatus, error) {
+	st, err := h.node.ClusterStatus(ctx)
+	if len(access.ScopeOf(ctx).Products) > 0 {
+		st = st.WithoutDetails()
+	}
+	return st, err
+}
 
 // debuggerRequests returns the requests from the address of the client. People who share an address see each
 // other's requests.

@@ -77,6 +77,9 @@ func (d *Handler) scanContent(ctx context.Context, store *deliver.Store, blob ca
 
 // withholds reports whether a request must not get a pushed file, because of the source code in it.
 func (d *Handler) withholds(rc *fasthttp.RequestCtx, file catalog.Candidate) (bool, error) {
+	if allowed, err := d.gate.MayReadSourcesIn(d.base, rc, file.Package); allowed || err != nil {
+		return false, err
+	}
 	return d.withholdsBlob(rc, d.store, file.Digest)
 }
 

@@ -70,10 +70,25 @@ func (g *Gate) applying(a catalog.Access, rc *fasthttp.RequestCtx) catalog.Acces
 // the sources depends on this rule, which Scope.NoSources carries to the parts that do not see the request.
 func MayReadSources(rc *fasthttp.RequestCtx) bool { return !ScopeOf(rc).NoSources }
 
+// MayReadSourcesIn is MayReadSources for one package, because a login may read the source code of only some of its products.
+func (g *Gate) MayReadSourcesIn(ctx context.Context, rc *fasthttp.RequestCtx, id catalog.PackageID) (bool, error) {
+	scope := ScopeOf(rc)
+	if len(scope.SourcesOf) == 0 {
+		return !scope.NoSources, nil
+	}
+	product, err := g.catalog.Product(ctx, id)
+	return err == nil && !scope.HidesSourcesOf(product), err
+}
+
 // ScopeOf returns what an authorized request may read.
 func ScopeOf(rc *fasthttp.RequestCtx) catalog.Scope {
-	if t, ok := rc.UserValue(tokenKey{}).(*catalog.Token); ok && !t.HasAnonymousSources() {
-		return t.Scope()
+	sourcesNeedToken := rc.UserValue(noSourcesKey{}) != nil
+	t, hasToken := rc.UserValue(tokenKey{}).(*catalog.Token)
+	switch {
+	case !hasToken:
+		return catalog.Scope{NoSources: sourcesNeedToken, Anonymous: rc.UserValue(anonymousKey{}) != nil}
+	case sourcesNeedToken:
+		return t.ClosedScope()
 	}
-	return catalog.Scope{NoSources: rc.UserValue(noSourcesKey{}) != nil, Anonymous: rc.UserValue(anonymousKey{}) != nil}
+	return t.Scope()
 }

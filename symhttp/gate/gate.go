@@ -17,7 +17,6 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
 )
 
 // A Catalog provides the tokens of the cluster, and the settings that say which requests need one.
@@ -63,18 +62,15 @@ func New(c Catalog, proxies Proxies, hosts Hosts, accessWait time.Duration) *Gat
 }
 
 // Authorize returns an error unless the token of a request has the necessary role, or the cluster is open to everybody. It also
-// stores the caller, which WithCaller adds to the context of later calls. It refuses readers with a limit.
+// stores the caller, which WithCaller adds to the context of later calls. It refuses scoped tokens.
 func (g *Gate) Authorize(rc *fasthttp.RequestCtx, need catalog.Role, readSecret SecretReader) error {
 	if err := g.AuthorizeFiltered(rc, need, readSecret); err != nil {
 		return err
 	}
-	if t := rc.UserValue(callerKey{}).(*access.Caller).Token; t.Scope().Limited() {
-		return forbidden("token %s (%s) is a scoped token: this request requires %s", t.ID(), t.Label, render.AdviceUnscopedToken.Text())
-	}
-	return nil
+	return AuthorizeScope(rc, catalog.RoleOperator)
 }
 
-// AuthorizeFiltered is Authorize for a route that reads only within the scope of the request, and so accepts readers with a limit.
+// AuthorizeFiltered is Authorize for a route that reads only within the scope of the request, and so accepts scoped tokens.
 func (g *Gate) AuthorizeFiltered(rc *fasthttp.RequestCtx, need catalog.Role, readSecret SecretReader) error {
 	who := &access.Caller{Origin: g.origin(rc)}
 	SetCaller(rc, who) // first, because the audit log also has the callers of refused requests

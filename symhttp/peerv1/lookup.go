@@ -44,6 +44,9 @@ func (h lookups) lookupKeys(rq *symhttp.Request) (peerapi.LookupResponse, error)
 	for _, product := range rq.QueryArgs().PeekMulti("product") {
 		scope.Products = append(scope.Products, string(product))
 	}
+	for _, product := range rq.QueryArgs().PeekMulti("sources_of") {
+		scope.SourcesOf = append(scope.SourcesOf, string(product))
+	}
 	return h.node.LookupKeys(access.WithScope(ctx, scope), keys)
 }
 

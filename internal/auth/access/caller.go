@@ -31,7 +31,7 @@ type scopeKey struct{}
 
 // WithScope returns a context for a request that may read only within a scope.
 func WithScope(ctx context.Context, s catalog.Scope) context.Context {
-	if !s.Limited() && !s.Anonymous {
+	if s.Equal(ScopeOf(ctx)) {
 		return ctx
 	}
 	return context.WithValue(ctx, scopeKey{}, s)

@@ -133,7 +133,7 @@ func differences(r catalog.JobRule, c Claims) []string {
 	return names
 }
 
-// join returns a grant that allows what any of the grants allows.
+// join returns a grant that allows the changes that any of the grants allows. Token.WithRules adds what it leaves out of the readers' grants.
 func join(grants []catalog.Grant) catalog.Grant {
 	byRole := map[catalog.Role][]catalog.Grant{}
 	for _, g := range grants {
@@ -169,8 +169,8 @@ func joinProducts(grants []catalog.Grant) (products []string) {
 	return slices.Compact(products)
 }
 
-// lacksSources reports whether the grants of readers allow a product only without its sources. Their token then gets no sources at
-// all, because it has one setting for all its products.
+// lacksSources reports whether the grants of readers allow a product only without its sources. Their joint grant then has no sources
+// at all, because it has one setting for all its products.
 func lacksSources(grants []catalog.Grant) bool {
 	var open []string
 	for _, g := range grants {

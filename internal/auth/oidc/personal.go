@@ -94,7 +94,7 @@ func AllowanceOf(session catalog.Token, rules map[string]catalog.JobRule) (a All
 		return a
 	}
 	a.Grant, a.Lifetime = join(grants), slices.Min(lifetimes)
-	if session.ReadOnly().NoSources { // because of another rule
+	if session.Grant.ClosedScope().HidesAllSources() { // because of another rule
 		a.Grant.NoSources = true
 	}
 	return a

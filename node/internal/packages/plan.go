@@ -56,17 +56,18 @@ func (s *Service) planChange(ctx context.Context, r api.PlanRequest, out *api.Pa
 
 // selected returns the packages that a request names or selects, the newest first.
 func (s *Service) selected(ctx context.Context, r api.PlanRequest) iter.Seq2[catalog.Package, error] {
+	readable := s.fsm.Within(catalog.Scope{Products: access.ScopeOf(ctx).Products})
 	if len(r.Packages) == 0 {
-		filter, err := filterOf(s.fsm.Within(catalog.Scope{}), r.Query)
+		filter, err := filterOf(readable, r.Query)
 		if err != nil {
 			return func(yield func(catalog.Package, error) bool) { yield(catalog.Package{}, err) }
 		}
-		return s.fsm.EachPackage(ctx, filter, r.Query.Before)
+		return readable.EachPackage(ctx, filter, r.Query.Before)
 	}
 	ids := slices.Compact(slices.Sorted(slices.Values(r.Packages)))
 	return func(yield func(catalog.Package, error) bool) {
 		for _, id := range slices.Backward(ids) {
-			if !yield(s.fsm.Package(id)) {
+			if !yield(readable.Package(id)) {
 				return
 			}
 		}

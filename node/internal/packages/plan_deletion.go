@@ -103,6 +103,9 @@ func (s *Service) addEffects(ctx context.Context, plan *deletion.Plan, listed in
 		if err != nil {
 			return err
 		}
+		if access.ScopeOf(ctx).Products.Excludes(p.Product) { // Harmed still counts it
+			continue
+		}
 		out.Losses = append(out.Losses, api.Loss{Package: p.ID, Product: p.Product, Version: p.Version, File: l.Name, Sources: l.Sources, More: l.More, From: l.Provider})
 	}
 	return nil

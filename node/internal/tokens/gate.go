@@ -34,6 +34,23 @@ func (g *Gate) Access() (catalog.Access, error) {
 	return fsm.Access(), nil
 }
 
+// Token returns a token with the permissions that its trust rules add or take away.
+func (g *Gate) Token(hash catalog.Digest) (catalog.Token, error) {
+	t, err := g.Registry.Token(hash)
+	if err != nil {
+		return t, err
+	}
+	return g.withRules(t)
+}
+
+func (r *Registry) withRules(t catalog.Token) (catalog.Token, error) {
+	if len(t.Rules()) == 0 {
+		return t, nil
+	}
+	rules, err := r.cfg.Catalog.JobRules()
+	return t.WithRules(rules), err
+}
+
 // Product returns the product of a package.
 func (g *Gate) Product(ctx context.Context, id catalog.PackageID) (string, error) {
 	p, err := g.FindPackage(ctx, id)

@@ -23,6 +23,9 @@ func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 	if open := r.cfg.Catalog.Access().OpenSources(); open != "" && g.HasAnonymousSources() {
 		h.Notes = append(h.Notes, open)
 	}
+	if g.Role != catalog.RoleReader { // the remaining hints are about debugging
+		return h
+	}
 	scope := g.Scope()
 	if a := r.cfg.Catalog.Access(); len(scope.Products) > 0 && a.API && !a.Debuggers {
 		h.Notes = append(h.Notes, "anyone who knows a build ID can download the symbols of any product without a token; to require one, run `symkeep cluster access --debuggers token`")

@@ -67,7 +67,7 @@ func (r *Registry) newJobToken(ctx context.Context, who holder, grant catalog.Gr
 		return api.TokenResponse{}, err
 	}
 	t := catalog.Token{Label: who.label, Grant: grant, Owner: who.owner}
-	if grant.Role == catalog.RoleOperator {
+	if len(who.login.Rules) > 1 || grant.Role == catalog.RoleOperator {
 		t.LoginRules = who.login.Rules
 	}
 	return r.createToken(ctx, t, jobTokenLife.Milliseconds())

@@ -175,10 +175,12 @@ func (r *Registry) TokenScope(ctx context.Context, name string) (catalog.Scope, 
 		return catalog.Scope{}, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
 	case t.Expired(fault.Now()):
 		return catalog.Scope{}, fmt.Errorf("token %s (%s) has expired and no longer grants any access; create a new one: %w", t.ID(), t.Label, catalog.ErrConflict)
-	case t.HasAnonymousSources():
-		return catalog.Scope{NoSources: r.cfg.Catalog.Access().ClosesDebuggerSources()}, nil
 	}
-	return t.Scope(), nil
+	t, err = r.withRules(t)
+	if r.cfg.Catalog.Access().ClosesDebuggerSources() {
+		return t.ClosedScope(), err
+	}
+	return t.Scope(), err
 }
 
 // tokenNamed returns the token with an id or label. If several have the label, it returns the only valid one.

@@ -87,7 +87,7 @@ func (m *Module) findSource(ctx context.Context, path string) (file, error) {
 // sourceOfVariant finds a source file in the package of a debug file.
 func (s *Service) sourceOfVariant(ctx context.Context, debug catalog.Candidate, path string) (file, error) {
 	c, found, err := s.views(ctx).SourceIn(debug.Package, path)
-	if err == nil && (!found || access.ScopeOf(ctx).NoSources) {
+	if err == nil && !found {
 		return file{}, catalog.ErrNotFound
 	}
 	return file{IndexFile: peerapi.IndexFile{Digest: c.Digest}}, err

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
@@ -120,7 +119,8 @@ type checker struct {
 	rejected  map[buildKey]bool // shipped programs that are the wrong build
 	err       error             // the first error of the catalog
 
-	fsm view.Views // what the request may read
+	fsm      view.Views    // what the request may look up by exact ID
+	readable catalog.Limit // the products that the report may name, besides those of dependencies
 }
 
 // records are what the catalog stores about the gaps of a product.
@@ -156,7 +156,7 @@ func (s *Service) fillReport(ctx context.Context, selected *selection, q api.Rel
 	case err != nil:
 		return err
 	}
-	s.askUpstreams(ctx, out, !q.NoFetch)
+	s.askUpstreams(withLookupScope(ctx, q.Product), out, !q.NoFetch)
 	return nil
 }
 
@@ -181,7 +181,8 @@ func (s *Service) findGaps(ctx context.Context, selected *selection, q api.Relea
 	if err != nil {
 		return err
 	}
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: all[0], report: out, shipment: selected.shipment}
+	c := s.newChecker(ctx, q.Product)
+	c.release, c.report, c.shipment = all[0], out, selected.shipment
 	c.listBaselines(all[1:])
 	c.comparison = c.compareWith(all[1:], c.programs)
 	c.ignoreByLabels()
@@ -381,11 +382,17 @@ func (c *checker) checkHidden(g *program) {
 	}
 	other := c.servedPart(p.key, p.digest)
 	isOtherBuild := other != nil && (p.link == "" || other.link != p.link)
-	if isOtherBuild && !c.isReplacedByPublished(p, other) {
-		c.addGap(gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), pkg: other.from.ID,
-			text: "Debuggers are served a different binary with the same ID, from " + other.from.Product + " " + other.from.Version + ".",
-			next: fmt.Sprintf("Relink with a new timestamp or build ID and push again. If you do not need the other build, delete package %s.", other.from.ID)}, p.name)
+	if !isOtherBuild || c.isReplacedByPublished(p, other) {
+		return
 	}
+	x := gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), next: "Relink with a new timestamp or build ID and push again."}
+	origin := "another product"
+	if !c.readable.Excludes(other.from.Product) {
+		origin, x.pkg = other.from.Product+" "+other.from.Version, other.from.ID
+		x.next += fmt.Sprintf(" If you do not need the other build, delete package %s.", other.from.ID)
+	}
+	x.text = "Debuggers are served a different binary with the same ID, from " + origin + "."
+	c.addGap(x, p.name)
 }
 
 const adviceOnVendors = " For third-party files, accept the gap."

@@ -42,7 +42,7 @@ func mayRecord(ctx context.Context, product string) bool {
 type buildName struct{ product, version string }
 
 // RecordDependencies records the shipped binaries whose symbols are in other builds, so that retention keeps them as long as the
-// checked build. It only considers builds that the request may read. The caller has checked the permission to push the product.
+// checked build. The caller has checked the permission to push the product.
 func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) (api.ReleaseDependencies, error) {
 	var out api.ReleaseDependencies
 	if err := checkRequest(q); err != nil {
@@ -120,7 +120,8 @@ func (s *Service) loadDependencies(ctx context.Context, q api.ReleaseRequest) (f
 // findDependencies returns the shipped binaries whose files other builds serve, and those of its own that a later pin has to inherit.
 func (s *Service) findDependencies(ctx context.Context, q api.ReleaseRequest, r *release, sh shipment) ([]*dependency, error) {
 	var found []*dependency
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), shipment: sh}
+	c := s.newChecker(ctx, q.Product)
+	c.shipment = sh
 	for _, g := range shippedPrograms(q.Version, q.Shipped) {
 		needsNoRecord := sh.keptAnyway[g.build()] && !sh.forLaterPin[g.build()]
 		if g.main.id == "" || needsNoRecord {
@@ -174,7 +175,8 @@ func (s *Service) markRecorded(product string, v *version, sh shipment, found []
 // nor on waivers.
 func (s *Service) rejectedBinaries(ctx context.Context, q api.ReleaseRequest, r *release, sh shipment) (map[buildKey]bool, error) {
 	noWaivers := newAcceptanceIndex(nil, s.newAncestry(ctx, q.Product, nil))
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx)), release: r, report: newReport(q, noWaivers), shipment: sh}
+	c := s.newChecker(ctx, q.Product)
+	c.release, c.report, c.shipment = r, newReport(q, noWaivers), sh
 	c.ignoreByLabels()
 	c.checkPrograms()
 	c.checkShipped(q)

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
-	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -26,7 +25,7 @@ func (s *Service) ListDependencies(ctx context.Context, q api.DependenciesReques
 	if err != nil {
 		return api.RecordedDependencies{}, err
 	}
-	return s.describeDependencies(ctx, recorded)
+	return s.describeDependencies(ctx, q.Product, recorded)
 }
 
 // WithdrawDependencies removes the inherited dependencies, or those with the given names or IDs, and returns them. It removes none if
@@ -55,7 +54,7 @@ func (s *Service) WithdrawDependencies(ctx context.Context, q api.DependenciesRe
 		named = append([]string{"all inherited ones"}, named...)
 	}
 	audit.Describe(ctx, "withdrew dependencies of %s %s: %s", q.Product, q.Version, render.FirstOf(named, 10))
-	return s.describeDependencies(ctx, withdrawn)
+	return s.describeDependencies(ctx, q.Product, withdrawn)
 }
 
 // keptRecords are the records that a version keeps.
@@ -161,14 +160,14 @@ func (s *Service) inheritance(ctx context.Context, product, version string) (api
 	if err != nil || len(recorded.inherited) == 0 {
 		return api.Inheritance{}, err
 	}
-	described, err := s.describeDependencies(ctx, recorded)
+	described, err := s.describeDependencies(ctx, product, recorded)
 	return described.Inherited, err
 }
 
 // describeDependencies lists records. It omits the inherited ones that add nothing to the version's own records and packages.
-func (s *Service) describeDependencies(ctx context.Context, recorded keptRecords) (api.RecordedDependencies, error) {
+func (s *Service) describeDependencies(ctx context.Context, product string, recorded keptRecords) (api.RecordedDependencies, error) {
 	out := api.RecordedDependencies{Dependencies: []api.RecordedDependency{}}
-	c := checker{fsm: s.fsm.Within(access.ScopeOf(ctx))}
+	c := s.newChecker(ctx, product)
 	isListed := map[string]bool{}
 	for _, d := range distinct(recorded.own) {
 		entry, _ := c.describeRecord(d)

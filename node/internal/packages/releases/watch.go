@@ -2,9 +2,9 @@ package releases
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"symkeep/internal/api"
@@ -221,7 +221,7 @@ func (c *watchChecker) check(ctx context.Context, b watchedBuild) (api.Release, 
 	if err != nil {
 		return api.Release{}, err
 	}
-	b.scope = strings.Join(access.ScopeOf(ctx).Products, "\x00")
+	b.scope = fmt.Sprintf("%q %q", access.ScopeOf(ctx).Products, access.ScopeOf(withLookupScope(ctx, c.product)).Products)
 	c.cacheMu.Lock()
 	cached, found := c.results.Get(b.resultKey)
 	c.cacheMu.Unlock()

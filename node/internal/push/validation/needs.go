@@ -24,7 +24,7 @@ type missingFinding struct {
 //
 // It returns one missing file for each finding that remains.
 func (v *Validator) findNeeded(p catalog.Package, files []child.File, report *validate.Report, policy catalog.Policy) (map[missingFinding]missingFile, error) {
-	readers, err := v.fsm.ReaderLimits()
+	readers, err := v.fsm.ReaderLimits(catalog.RoleReader) // a warning about the tokens of CI jobs would need no action
 	if err != nil {
 		return nil, err
 	}

@@ -59,6 +59,13 @@ func New(self catalog.NodeID, fsm *raftfsm.FSM, c cluster.Client, peers *peerapi
 // FindKeys returns the files that have the keys, in packages of any state, and says why each key is served or not. It
 // reads the local catalog. If that may be out of date, the answers say so.
 func (e *Explainer) FindKeys(ctx context.Context, queries []api.FindQuery) ([]api.FindResponse, error) {
+	if isForScopedPush(ctx, queries) {
+		return e.findNeeded(ctx, queries)
+	}
+	return e.findKeys(ctx, queries)
+}
+
+func (e *Explainer) findKeys(ctx context.Context, queries []api.FindQuery) ([]api.FindResponse, error) {
 	f := &finder{Explainer: e, fsm: e.fsm.Within(access.ScopeOf(ctx)), now: time.Now().UTC(), limit: fileLimit, running: sync.OnceValue(func() map[catalog.NodeID]bool { return e.runningMembers(ctx) })}
 	f.waivers = map[string]exempt.Waivers{}
 	f.noSources = access.ScopeOf(ctx).NoSources

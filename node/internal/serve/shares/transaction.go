@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/serve/share"
 	"symkeep/internal/sys/sleep"
@@ -39,7 +40,9 @@ func (s *Shares) Transaction(ctx context.Context, number int) (t api.ShareTransa
 		return t, err
 	}
 	p, err := s.cfg.Catalog.Package(id)
-	t.Package = &catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version}
+	if !access.ScopeOf(ctx).Products.Excludes(p.Product) { // otherwise the caller can neither mean the package nor delete it
+		t.Package = &catalog.PackageName{ID: p.ID, Product: p.Product, Version: p.Version}
+	}
 	return t, err
 }
 

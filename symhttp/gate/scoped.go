@@ -1,0 +1,18 @@
+package gate
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/auth/access"
+	"symkeep/internal/catalog"
+	"symkeep/internal/render"
+)
+
+// AuthorizeScope rejects an authorized request if its token is scoped, and does not have the role that a route requires of scoped tokens.
+func AuthorizeScope(rc *fasthttp.RequestCtx, need catalog.Role) error {
+	t := rc.UserValue(callerKey{}).(*access.Caller).Token
+	if t.Role.Includes(need) || !t.Scope().Limited() {
+		return nil
+	}
+	return forbidden("token %s (%s) is a scoped token: this request requires %s", t.ID(), t.Label, render.AdviceUnscopedToken.Text())
+}

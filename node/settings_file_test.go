@@ -382,7 +382,7 @@ func TestSettingsFileBucket(t *testing.T) {
 		c.backUp()
 		c.pass(2 * time.Hour)
 		c.awaitCopies(f, 0)
-		c.refuses(file("", ""), "the only copy", "--lose-files")
+		c.refuses(file("", ""), "symkeep bucket remove")
 
 		other := newTestNode(t, "other")
 		other.cfg.BucketCredentialsFile, other.cfg.bucketTransport = buckettest.Credentials(t), c.server
@@ -392,12 +392,29 @@ func TestSettingsFileBucket(t *testing.T) {
 
 		c.mustApply(file(url, ""))
 		c.awaitCopies(f, 1)
-		if changes := c.mustApply(file("", "")); c.fsm.Bucket().URL != "" || !strings.Contains(fmt.Sprint(changes), "backups stop") {
-			t.Errorf("removal = %+v, and the bucket is %q", changes, c.fsm.Bucket().URL)
-		}
+		c.refuses(file("", ""), "line 2", "would stop the backups", "symkeep bucket remove")
+		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
+		c.mustApply(file("", ""))
 		if c.mustApply(file(url, "")); !c.fsm.Bucket().Writable() {
 			t.Errorf("the bucket is %+v, want backups to continue", c.fsm.Bucket())
 		}
+	})
+}
+
+func TestSettingsFileKeepsAlarmReceiver(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := startSettingsNode(t)
+		const mail, noMail = "mail: {from: a@example.org, to: ops@example.org}\n", "mail: {from: a@example.org}\n"
+		rule := func(name, events string) string {
+			return fmt.Sprintf("notifications: [{name: %s, events: %s, to: ops@example.org}]\n", name, events)
+		}
+		n.mustApply(mail)
+		n.refuses(noMail, "line 1", "symkeep cluster mail set --to ''")
+		n.mustApply(noMail + rule("ops", "alarm")) // another receiver takes over
+		n.refuses("notifications: []", "symkeep notify remove ops")
+		n.refuses(rule("ops", "failed"), "symkeep notify remove ops")
+		n.mustApply(rule("renamed", "alarm"))
+		n.mustApply(mail + "notifications: []")
 	})
 }
 

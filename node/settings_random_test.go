@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/raftfsm"
 )
 
 // TestSettingsFileMoves makes random settings with the single requests. Their file must give the same settings to a new server, and
@@ -24,7 +25,10 @@ func TestSettingsFileMoves(t *testing.T) {
 			source, fresh := startSettingsNode(t), startSettingsNode(t)
 			randomSettings{rand.New(rand.NewPCG(seed, 0)), source, issuer, address}.set()
 			want := source.showSettings()
-			used.mustApply("upstreams: []\nnotifications: []") // the secrets may then go to other addresses
+			if _, err := used.leader.Propose(t.Context(), raftfsm.ChangeSettings{MailTo: &[]string{}, NotifyRules: &[]catalog.NotifyRule{}}); err != nil {
+				t.Fatal(err) // a file may not remove the last receiver of alarms
+			}
+			used.mustApply("upstreams: []") // the secrets may then go to other addresses
 			for _, n := range []*testNode{source, fresh, used} {
 				changes := n.mustApply(want)
 				if got := n.showSettings(); got != want || n == source && changes.Applied {

@@ -11,17 +11,20 @@ import (
 	"symkeep/raftfsm"
 )
 
-// A settings file replaces all settings of the bucket. Unlike the bucket commands, it never gives up files, takes a bucket over, or
+// A settings file replaces all settings of the bucket. Unlike the bucket commands, it never stops backups, takes a bucket over, or
 // makes the nodes send their credentials to another service.
 
 // CheckWanted returns the command that changes the bucket from old to the settings in a file. It writes nothing to the bucket, so
-// pass the command to TestWanted before you commit it. An empty URL removes the bucket, but keeps a backup directory.
+// pass the command to TestWanted before you commit it. An empty URL keeps a backup directory.
 func (s *Service) CheckWanted(ctx context.Context, old catalog.Bucket, want catalog.BucketSettings) (raftfsm.SetBucket, error) {
 	if want.URL == "" && !old.IsDirectory() {
 		if want.KeepLocalMillis > 0 {
 			return raftfsm.SetBucket{}, errors.New("keep-local needs a bucket: set its url, or use keep-local: all")
 		}
-		return raftfsm.SetBucket{Number: old.Number, Replace: true}, s.checkUnneeded(ctx, old)
+		if old.URL != "" {
+			return raftfsm.SetBucket{}, fmt.Errorf("an empty url would stop the backups to %s: write that URL here, or first run `symkeep bucket remove`", old.URL)
+		}
+		return raftfsm.SetBucket{Number: old.Number, Replace: true}, nil
 	}
 	next, nextErr := bucket.Parse(want.URL)
 	former, formerErr := bucket.Parse(old.URL)

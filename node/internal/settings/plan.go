@@ -30,10 +30,11 @@ type plan struct {
 type planner struct {
 	*Service
 	plan
-	old, next state
-	setBucket raftfsm.SetBucket
-	problems  []yamlfile.Problem
-	err       error // a failure that is not the file's fault
+	old, next  state
+	setBucket  raftfsm.SetBucket
+	lacksRules bool // some notification rules have mistakes, so next doesn't have them
+	problems   []yamlfile.Problem
+	err        error // a failure that is not the file's fault
 }
 
 // plan compares a file with the local catalog. The error wraps catalog.ErrInvalid if the file has mistakes.
@@ -155,6 +156,9 @@ func (p *planner) readSections(ctx context.Context, f file, current listing) {
 	}
 	if len(p.problems) == 0 { // the file may remove the sender that the cluster's own rules need
 		p.validate("mail", p.next.Settings)
+	}
+	if !p.lacksRules {
+		p.checkAlarmReceivers()
 	}
 }
 

@@ -32,10 +32,7 @@ func (p *planner) readBucket(ctx context.Context, section bucketSection) {
 
 func bucketEffects(old catalog.BucketSettings, c raftfsm.SetBucket) (effects []string) {
 	next := c.Settings
-	switch {
-	case old.URL != "" && next.URL == "":
-		effects = append(effects, fmt.Sprintf("backups stop; the existing ones stay in %s", old.URL))
-	case old.URL != "" && (c.Replace || c.TakeOver):
+	if old.URL != "" && (c.Replace || c.TakeOver) {
 		effects = append(effects, fmt.Sprintf("backups to %s stop, and continue in %s", old.URL, next.URL))
 	}
 	evictsSooner := old.KeepLocalMillis == 0 || next.KeepLocalMillis < old.KeepLocalMillis || c.Replace

@@ -43,7 +43,23 @@ func (p *planner) readNotifications(entries []notifyEntry) {
 	if len(p.problems) == before {
 		p.validate("notifications", catalog.Settings{MailFrom: p.next.MailFrom, NotifyRules: rules})
 	}
-	p.next.NotifyRules = rules
+	p.next.NotifyRules, p.lacksRules = rules, len(rules) < len(entries)
+}
+
+// checkAlarmReceivers rejects a file that removes the last receiver of alarms, because nobody would hear of any later problem.
+func (p *planner) checkAlarmReceivers() {
+	if len(p.next.MailTo) > 0 || slices.ContainsFunc(p.next.NotifyRules, catalog.NotifyRule.WantsAlarms) {
+		return
+	}
+	const problem = "nobody would be notified about alarms any more"
+	if len(p.old.MailTo) > 0 {
+		p.ok("mail", fmt.Errorf("%s: keep a recipient in the file, or first run `symkeep cluster mail set --to ''`", problem))
+	}
+	for _, rule := range p.old.NotifyRules {
+		if rule.WantsAlarms() {
+			p.ok("notifications", fmt.Errorf("%s: keep the rule %q with the event alarm in the file, or first run `symkeep notify remove %s`", problem, rule.Name, rule.Name))
+		}
+	}
 }
 
 // notifyRule converts an entry that the cluster doesn't have yet.

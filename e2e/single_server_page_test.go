@@ -64,7 +64,7 @@ func TestSingleServerPage(t *testing.T) {
 	if n := strings.Count(setUp, "\n"); n > 10 || strings.ContainsAny(setUp, ";&|") {
 		t.Errorf("the server needs %d lines, want at most 10 single commands:\n%s", n, setUp)
 	}
-	script := newServerScript + "on server\n" + setUp +
+	script := newServerScript + "on server\n" + setUp + commandsIn(t, page, "Receive alarms") +
 		`cp ci.token debugger.token /var/lib/symkeep/security/ca.crt /var/lib/symkeep/security/cluster.key ../desk; on desk` + "\n" + push + debug +
 		`on server; symkeep bucket backup # instead of waiting for an hour
 kill -9 $node; wait $node || true; rm -rf /var/lib/symkeep/* ../desk/.cache; rm -r .config; cp ../desk/{cluster.key,ca.crt} .
@@ -76,6 +76,9 @@ echo RESTORE` + "\n" + commandsIn(t, "backup.md", "Restore a single server") +
 	r := command(t, "unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", script, "script", repository, bin, work)
 	before, after, _ := strings.Cut(r.stdout, "RESTORE")
 	const source = "int main(void) { return 0; }"
+	if strings.Contains(r.stdout+r.stderr, "check the spelling") {
+		t.Errorf("the retention rule causes a warning:\n%s\n%s", r.stdout, r.stderr)
+	}
 	if r.code != 0 || !strings.Contains(before, source) || !strings.Contains(after, source) || !strings.Contains(after, "nightly") || strings.Contains(r.stdout, "not safe") {
 		log, _ := os.ReadFile(filepath.Join(work, "log"))
 		t.Fatalf("exit status %d, want 0, a safe backup, the retention rule, and the source line before and after the restore\n%s\n%s\n%s", r.code, r.stdout, r.stderr, tail(log, 3000))

@@ -207,7 +207,7 @@ func TestFullDisk(t *testing.T) {
 	wantError(t, "archive on a disk at no-ingest", err, catalog.ErrFull)
 	err = n.upload(id, breakpad(42, 1000))
 	wantError(t, "upload on a disk at no-ingest", err, catalog.ErrFull)
-	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free up or add disk space"} {
+	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free up or add disk space", "symkeep package purge"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("upload on a disk at no-ingest: %v does not say %q", err, want)
 		}
@@ -224,6 +224,9 @@ func TestFullDisk(t *testing.T) {
 	n.serves(f)
 	eventually(t, hang, func() bool { return strings.Contains(standing(n, n, catalog.AlarmDiskFull), "read-only") },
 		func() string { return fmt.Sprintf("alarms are %v, want one of the full disk", n.fsm.Alarms()) })
+	if text := standing(n, n, catalog.AlarmDiskFull); !strings.Contains(text, "symkeep package purge") {
+		t.Errorf("the alarm %q doesn't say how to free space", text)
+	}
 
 	// The file in reserve is deleted when there is nothing left, and the log goes on in its place.
 	fillUp(t, disk, 0)

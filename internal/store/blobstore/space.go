@@ -9,6 +9,9 @@ import (
 	"symkeep/internal/catalog"
 )
 
+// FullAdvice says how to make room on a node's disk. Deleting packages would not help, because the trash keeps their files.
+const FullAdvice = "free up or add disk space, for example by removing old builds with `symkeep package purge`"
+
 // Marks are the shares of a file system, used and promised against used and
 // available, 0 to 1, above which a node does less. They rise from field to field.
 type Marks struct {
@@ -209,8 +212,8 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 				100*sp.Share(), 100*limit, catalog.ErrFull)
 		}
 		return nil, fmt.Errorf("blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s "+
-			"threshold is %.0f %%: free up or add disk space on this node, or use another node: %w",
-			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, catalog.ErrFull)
+			"threshold is %.0f %%: %s: %w",
+			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, FullAdvice, catalog.ErrFull)
 	}
 	s.reserved += n
 	return &reservation{s: s, left: n}, nil

@@ -60,7 +60,7 @@ func (s *storage) shortage() string {
 }
 
 // storageAdvice says what to do about a shortage.
-const storageAdvice = "start the nodes that are down (or remove them if they are permanently lost), free or add disk space, or add a node"
+const storageAdvice = "start the nodes that are down (or remove them if they are permanently lost), free or add disk space, for example with `symkeep package purge`, or add a node"
 
 const (
 	storagePatience = 3 * time.Second // for all members to answer

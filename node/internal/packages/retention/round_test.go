@@ -130,6 +130,9 @@ func TestRoundsAreRecorded(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		h := newHistory(t)
+		if got := h.setRules("version=*nightly* last=10 days=30").Warnings; len(got) > 0 {
+			t.Errorf("a new server warns %q", got)
+		}
 		h.push("1", []string{"branch=main", "tag=v1"}, part{elfModule(t, "1"), "text"})
 		for rules, want := range map[string]string{
 			"product=app branch=m* forever\nproduct=a* days=9\nbranch=* last=1": "",

@@ -42,6 +42,11 @@ func (s *Service) mismatch(ctx context.Context, r catalog.RetentionRule) (string
 		return "", nil // earlier versions advised this rule
 	}
 	filter := view.PackageFilter{State: catalog.StateGood, Product: r.Product, Labels: map[string]string{}}
+	if !r.Forever { // a new server has nothing to match yet, but a misspelled rule that protects packages is always worth a warning
+		if found, err := s.anyPackage(ctx, view.PackageFilter{State: catalog.StateGood}); err != nil || !found {
+			return "", err
+		}
+	}
 	if strings.Trim(r.Product, "*") != "" {
 		if found, err := s.anyPackage(ctx, filter); err != nil || !found {
 			return "matches no product" + advice, err

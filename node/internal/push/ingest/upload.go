@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/fault"
@@ -232,7 +233,7 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: free up disk space on this node, or push to another node: %w", err, catalog.ErrFull)
+		return fmt.Errorf("%v: %s: %w", err, blobstore.FullAdvice, catalog.ErrFull)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%w: this node's disk is failing, so push to another node: %w", err, catalog.ErrUnavailable)
 	}

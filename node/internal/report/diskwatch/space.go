@@ -71,7 +71,7 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	effect := ""
 	switch level {
 	case blobstore.LevelNoRebalance:
-		effect = "the node no longer accepts replicas for rebalancing"
+		effect = fmt.Sprintf("the node accepts no more replicas from other nodes, and will reject pushes at %.0f%%", 100*sp.Marks.Ingest)
 	case blobstore.LevelNoIngest:
 		effect = "the node rejects pushes"
 	case blobstore.LevelReadOnly:
@@ -79,7 +79,7 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	}
 	w.level, w.alarm = level, ""
 	if effect != "" {
-		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; free or add disk space", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect)
+		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; %s", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect, blobstore.FullAdvice)
 	}
 	w.cfg.Logger.Info("disk level changed", "node", w.cfg.Node, "level", string(level), "before", string(before))
 }
@@ -99,8 +99,8 @@ func (w *Watch) FullError() error {
 			continue
 		}
 		return fmt.Errorf("node %s: %.1f%% of the %d bytes on the disk containing %s are used, "+
-			"and above %.0f%% the node rejects changes that grow the catalog; free or add disk space, or push to another node: %w",
-			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, catalog.ErrFull)
+			"and above %.0f%% the node rejects changes that grow the catalog; %s: %w",
+			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, blobstore.FullAdvice, catalog.ErrFull)
 	}
 	return nil
 }

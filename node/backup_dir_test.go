@@ -36,7 +36,7 @@ func (m *mount) Do(ctx context.Context, r directory.Request) (directory.Response
 	if dir, _ := m.shown.Load().(string); dir != "" {
 		r.Dir = dir
 	}
-	if m.readOnly.Load() && r.Op != directory.Read && r.Op != directory.List {
+	if m.readOnly.Load() && !r.Op.OnlyReads() {
 		return directory.Response{Fault: directory.ReadOnly}, nil
 	}
 	resp, err := m.client.Do(ctx, r)

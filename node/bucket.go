@@ -44,6 +44,9 @@ func isInside(path, dir string) bool {
 	return err == nil && filepath.IsLocal(relative)
 }
 
+// catalogBytesPerBlob estimates the size of a compressed catalog before its first backup, or after a large import.
+const catalogBytesPerBlob = 400
+
 // newBucketLink returns this node's access to the bucket of the cluster.
 func (n *Node) newBucketLink() *repo.Link {
 	access := bucket.Access{CredentialsFile: n.cfg.BucketCredentialsFile, Role: n.cfg.BucketRole, CAFile: n.cfg.BucketCAFile, Transport: n.cfg.bucketTransport}
@@ -53,7 +56,9 @@ func (n *Node) newBucketLink() *repo.Link {
 	access.DirectoryClient = cmp.Or[bucket.DirectoryClient](n.cfg.directoryClient, &n.backupFiles)
 	return &repo.Link{
 		Catalog: n.fsm, Cached: n.hasCachedAnswer, Rate: func() int64 { return n.fsm.Settings().RepairRate },
-		Access: access,
+		Access:      access,
+		CatalogSize: func() int64 { return int64(n.fsm.Counts().Blobs) * catalogBytesPerBlob },
+		PushLimit:   cmp.Or(n.cfg.Disk.Marks.Ingest, blobstore.DefaultMarks().Ingest),
 		Mark: func(ctx context.Context, marks []catalog.ObjectMark) error {
 			_, err := n.leader.Propose(ctx, raftfsm.MarkObjects{Marks: marks})
 			return err

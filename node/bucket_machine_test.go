@@ -65,7 +65,7 @@ func (l *cuttableLink) Do(ctx context.Context, r directory.Request) (directory.R
 		return directory.Response{}, errors.New("host is down")
 	}
 	resp, err := l.mount.Do(ctx, r)
-	if r.Op == directory.Read || r.Op == directory.List || err != nil || resp.Fault != 0 {
+	if r.Op.OnlyReads() || err != nil || resp.Fault != 0 {
 		return resp, err
 	}
 	l.writes.Add(1)

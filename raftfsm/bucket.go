@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -52,6 +53,7 @@ func (c SetBucket) apply(s *state) (any, error) {
 	if c.Number != b.Number || outdated {
 		return nil, fmt.Errorf("the bucket settings changed during this operation; see `symkeep bucket status`: %w", catalog.ErrConflict)
 	}
+	before := *b
 	if c.Replace || b.URL == "" || c.Settings.URL == "" {
 		if err := s.head.CheckBucketUnneeded(); err != nil && !c.LoseFiles {
 			return nil, err
@@ -63,8 +65,23 @@ func (c SetBucket) apply(s *state) (any, error) {
 		b.Proof, b.Proven = catalog.BucketProof{}, time.Time{}
 	}
 	b.BucketSettings, b.Chain = c.Settings, *cmp.Or(c.Chain, &b.Chain)
+	b.FormerDisks = before.FormerDisks
+	if s.raised() && !before.Chain.Newest.Is(b.Chain.Newest) {
+		b.FormerDisks = formerDisks(before, b.Chain.Newest)
+	}
 	s.updateBucketLayout()
 	return nil, nil
+}
+
+// formerDisks returns the disks that the cluster has left once its chain ends with next. A take-over repeats the key of the chain
+// that it continues, so that disk is not among them.
+func formerDisks(before catalog.Bucket, next catalog.ChainLink) []catalog.FormerDisk {
+	disks := slices.Clone(before.FormerDisks)
+	if last := before.Chain.Newest; before.IsDirectory() && !before.ReadOnly && last.Number > 0 {
+		disks = append(disks, catalog.FormerDisk{Number: last.Number, State: last.State, Key: last.Key})
+	}
+	disks = slices.DeleteFunc(disks, func(d catalog.FormerDisk) bool { return d.Key == next.Key })
+	return disks[max(0, len(disks)-catalog.MaxFormerDisks):]
 }
 
 func (c MarkObjects) apply(s *state) (any, error) {

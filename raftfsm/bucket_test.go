@@ -1,6 +1,7 @@
 package raftfsm_test
 
 import (
+	"fmt"
 	"testing"
 
 	"symkeep/internal/catalog"
@@ -112,4 +113,21 @@ func TestBucketLosesFiles(t *testing.T) {
 	}
 	w.ok(raftfsm.SetBucket{Number: 2, Settings: coldSettings})
 	w.mark(1, catalog.ObjectPresent, catalog.ObjectPresent)
+}
+
+func TestFormerDisks(t *testing.T) {
+	for level, want := range map[int]int{raftfsm.PreviousFeature: 0, raftfsm.MaxFeature: catalog.MaxFormerDisks} {
+		w := newCluster(t)
+		w.ok(raftfsm.RaiseFeature{Level: level})
+		for i := range catalog.MaxFormerDisks + 2 {
+			w.ok(raftfsm.SetBucket{Number: w.fsm.Bucket().Number, Replace: true, Settings: catalog.BucketSettings{URL: "/mnt/backup"}})
+			link := catalog.ChainLink{Number: 1, State: dig(i), Key: fmt.Sprint(i)}
+			w.ok(raftfsm.RecordChain{Number: w.fsm.Bucket().Number, Append: &link})
+		}
+		b := w.fsm.Bucket()
+		w.ok(raftfsm.SetBucket{Number: b.Number, Settings: b.BucketSettings}) // stays on the disk
+		if disks := w.fsm.Bucket().FormerDisks; len(disks) != want || want > 0 && disks[want-1].Key != fmt.Sprint(want) {
+			t.Errorf("level %d records the disks %+v, want the last %d", level, disks, want)
+		}
+	}
 }

@@ -161,6 +161,11 @@ func (r *Replicator) upload(ctx context.Context, s *repo.Store, row catalog.Blob
 			return ctx.Err()
 		}
 	}
+	done, err := r.cfg.Bucket.Admit(ctx, s, row.Packed.Size)
+	if err != nil {
+		return err
+	}
+	defer done()
 	f, release, err := r.openForUpload(ctx, row)
 	if err != nil {
 		return err

@@ -135,6 +135,9 @@ type RestoreResult struct {
 	Object     string                `json:"object,omitempty"`     // key of the backup, if it came from the bucket
 	Skipped    []string              `json:"skipped,omitempty"`    // newer backups in the bucket, and why they are unusable
 
+	// NewestComplete is the key of the newest older backup in a directory that has all its files. It is set only if this one doesn't.
+	NewestComplete string `json:"newest_complete,omitempty"`
+
 	LostPackages    []catalog.PackageName `json:"lost_packages,omitempty"`    // found only in the skipped backups
 	UnknownContents []string              `json:"unknown_contents,omitempty"` // keys of backups that may contain further lost packages
 

@@ -19,11 +19,25 @@ type BucketStatus struct {
 	Unchecked        bool     `json:"unchecked,omitempty"`       // since its start, this node could not check that the newest backup is its own
 	Directory        string   `json:"directory,omitempty"`       // the --backup-dir setting of the node that has answered, even if the cluster doesn't use it
 
+	// Unreachable is set if the node that has answered cannot use the backup location.
+	Unreachable bool `json:"unreachable,omitempty"`
+
+	// Space is set for a backup directory that the cluster writes to, unless its file system reports no size.
+	Space *BackupSpace `json:"space,omitempty"`
+
 	// NotBackingUp is set while the cluster saves no backups.
 	NotBackingUp *NotBackingUp `json:"not_backing_up,omitempty"`
 
 	// Revived is only in the answer to a take-over. This cluster serves these packages, although the former owner has purged them.
 	Revived []catalog.PackageName `json:"revived,omitempty"`
+}
+
+// BackupSpace describes the file system of a backup directory, as measured within the last minute.
+type BackupSpace struct {
+	SizeBytes    int64 `json:"size_bytes"`    // used by anyone, plus FreeBytes
+	FreeBytes    int64 `json:"free_bytes"`    // available to the nodes, including ReserveBytes
+	ReserveBytes int64 `json:"reserve_bytes"` // kept free for catalogs, or on a node's data disk for pushes
+	Low          bool  `json:"low"`           // the free space is close to the reserve, which raises the backup-disk-low alarm
 }
 
 // NotBackingUp explains why a cluster with a bucket saves no backups, and what to do about it.

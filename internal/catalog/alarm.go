@@ -45,6 +45,8 @@ const (
 
 	AlarmReleaseDeleted     AlarmCode = "release-files-deleted" // a pinned release needs a package in the trash; the leader raises it
 	AlarmDirectoryBackupOld AlarmCode = "directory-backup-old"  // the last backup to a directory is overdue; the leader raises it
+
+	AlarmBackupDiskLow AlarmCode = "backup-disk-low" // the backup directory has little free space left; the leader raises it
 )
 
 // IsDisk reports whether the alarm is about a disk that is slow or full now.
@@ -58,5 +60,5 @@ func (c AlarmCode) IsTemporary() bool { return slices.Contains(TemporaryAlarms, 
 // TemporaryAlarms are the codes for which IsTemporary is true.
 var TemporaryAlarms = []AlarmCode{
 	AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare, AlarmMemory,
-	AlarmReleaseDeleted, AlarmNotBackingUp, AlarmDirectoryBackupOld, AlarmNotifyFailing,
+	AlarmReleaseDeleted, AlarmNotBackingUp, AlarmDirectoryBackupOld, AlarmNotifyFailing, AlarmBackupDiskLow,
 }

@@ -32,6 +32,9 @@ type Bucket struct {
 	Missed  uint64      `json:"missed,omitempty"`  // log index at which an object was found to be lost, until a backup has dealt with that
 	Proof   BucketProof `json:"proof,omitzero"`
 	Proven  time.Time   `json:"proven,omitzero"` // when a comparison had last read all objects, and found no fault
+
+	// FormerDisks are the disks on which backups continue when they are mounted again, oldest first. Feature level 21.
+	FormerDisks []FormerDisk `json:"former_disks,omitempty"`
 }
 
 // A BucketProof is the progress of a comparison that reads all objects.

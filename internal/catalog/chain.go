@@ -59,6 +59,20 @@ func (l ChainLink) Is(other ChainLink) bool {
 // same or a higher number.
 func (l ChainLink) Displaces(own ChainLink) bool { return l.Number >= own.Number && !l.Is(own) }
 
+// A FormerDisk identifies the last link that a cluster wrote to a backup directory before it continued on another disk. If a directory
+// still ends with that link, no clone has used it since.
+type FormerDisk struct {
+	Number uint64 `json:"number"` // as in ChainLink
+	State  Digest `json:"state"`
+	Key    string `json:"key"` // object key of the backup
+}
+
+// MaxFormerDisks bounds Bucket.FormerDisks.
+const MaxFormerDisks = 32
+
+// Link returns the link for comparisons with ChainLink.Is.
+func (d FormerDisk) Link() ChainLink { return ChainLink{Number: d.Number, State: d.State, Key: d.Key} }
+
 // A KeptBackup is a backup with packages that the cluster did not have when it took over the bucket. The backup and its blobs are
 // protected from deletion.
 type KeptBackup struct {

@@ -36,9 +36,10 @@ var advice = map[catalog.AlarmCode][]string{
 		"  symkeep cluster drain NODE --server URL",
 	},
 	catalog.AlarmDiskFull: {
-		"Add disk space, delete packages, or move replicas to other nodes by reducing this",
-		"node's weight in the layout. When the disk is 92 percent full, the node rejects",
-		"pushes. At 97 percent, it also rejects other changes that grow the catalog.",
+		"When the disk is 92 percent full, the node rejects pushes. At 97 percent, it also",
+		"rejects other changes that grow the catalog. Add disk space, or purge packages, which",
+		"frees their space at once. To preview a purge of the trash:",
+		"  symkeep package purge --state deleted --server URL",
 	},
 	catalog.AlarmDiskSlow: {
 		"Disk writes are slow. If this node is the leader, that slows down every push. Look for",
@@ -135,6 +136,12 @@ var advice = map[catalog.AlarmCode][]string{
 		"A restore would lose the changes since the last complete backup. This is normal during",
 		"a long initial upload to the bucket. The alarm clears automatically after the next",
 		"complete backup. To see the progress and any errors:",
+		"  symkeep bucket status --server URL",
+	},
+	catalog.AlarmBackupDiskLow: {
+		"Once only its reserve is left, new files are no longer backed up. A purge frees space",
+		"there within ten minutes, and the alarm then clears automatically. To see the free",
+		"space:",
 		"  symkeep bucket status --server URL",
 	},
 	catalog.AlarmBucket: {

@@ -44,6 +44,9 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("backup", st.BackupText(), st.Backup.Key)
 	}
 	row("copied", Count(st.Blobs, "blob"), Size(st.Bytes))
+	if sp := st.Space; sp != nil {
+		row("space", Size(sp.FreeBytes)+" free of "+Size(sp.SizeBytes), "including a reserve of "+Size(sp.ReserveBytes))
+	}
 	if st.Waiting > 0 {
 		row("waiting", Count(st.Waiting, "blob"), "pushed up to "+Duration(time.Duration(st.WaitingSeconds+1)*time.Second)+" ago")
 	}
@@ -80,6 +83,10 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 	}
 	if st.Missed > 0 && st.Writable() {
 		row("problem", MissedObjects)
+	}
+	if st.Space != nil && st.Space.Low {
+		f := LowBackupSpace(st.Bucket)
+		row("warning", f.Found+"; "+f.Do)
 	}
 	for _, p := range st.Revived {
 		row("purged", PackageNames([]catalog.PackageName{p})+" is being served although the bucket's previous owner purged it: purge it again")
@@ -179,7 +186,18 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	if b.SameDisk {
 		faults = append(faults, sameDisk(b))
 	}
+	if b.Space != nil && b.Space.Low {
+		faults = append(faults, LowBackupSpace(b.Bucket))
+	}
 	return faults
+}
+
+// LowBackupSpace describes a backup directory that is running out of space. It has no figures, so that the text of an alarm stays the same.
+func LowBackupSpace(b catalog.Bucket) BucketFault {
+	return BucketFault{
+		Found: "the backup directory " + b.URL + " is running out of space",
+		Do:    "add disk space, or remove old builds with `symkeep package purge`",
+	}
 }
 
 const checkLifecycleAdvice = "check whether something such as a lifecycle rule is deleting, modifying or archiving objects, then run `symkeep bucket compare`"
@@ -253,7 +271,10 @@ func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm)
 	case frozenMillis > 0:
 		text += "will be deleted after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
 	default:
-		text += "will be deleted " + Duration(catalog.ObjectionTime) + " after the backup triggered by this purge, which gives any clone of this cluster time to block the deletion; the bucket must have room for that backup"
+		text += "will be deleted " + Duration(catalog.ObjectionTime) + " after the backup triggered by this purge, which gives any clone of this cluster time to block the deletion"
+		if !b.IsDirectory() {
+			text += "; the bucket must have room for that backup"
+		}
 	}
 	if slices.ContainsFunc(alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmBucket }) {
 		text += "; the active bucket alarm may delay this"

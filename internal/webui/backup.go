@@ -15,8 +15,10 @@ type backupView struct {
 
 // A restoreView is the progress of a restore from the bucket. It counts no cold files, because they stay in the bucket.
 type restoreView struct {
-	Local, Files int   // Local files have a copy on at least one node
-	Bytes        int64 // that running nodes lack, of all copies
+	Local, Files int    // Local files have a copy on at least one node
+	Bytes        int64  // that running nodes lack, of all copies
+	From         string // the backup location
+	Unreachable  bool   // this node cannot read it
 }
 
 func newBackupView(st api.ClusterStatus) backupView {
@@ -43,7 +45,7 @@ func newRestoreView(st api.ClusterStatus) *restoreView {
 	if b == nil {
 		return nil
 	}
-	v := &restoreView{Local: b.Blobs - b.OnlyCopies, Files: b.Blobs - b.ColdBlobs}
+	v := &restoreView{Local: b.Blobs - b.OnlyCopies, Files: b.Blobs - b.ColdBlobs, From: b.URL, Unreachable: b.Unreachable}
 	for _, n := range st.Nodes {
 		v.Bytes += n.MissBytes
 	}

@@ -64,7 +64,9 @@ func TestBucketOnPages(t *testing.T) {
 		{api.BucketStatus{Waiting: 4}, []string{"4 files left to copy"}},
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 720}, []string{"made 12 minutes ago", "!bucket status", "!have restored"}},
 		{api.BucketStatus{Bucket: done, BackupAgeSeconds: 36000, BackupOld: true}, []string{"is 10h old", "bucket status"}},
-		{api.BucketStatus{Bucket: restored, NotBackingUp: api.NeedsTakeOver("this cluster was restored")}, []string{"restored 50 of 80 files"}},
+		{api.BucketStatus{Bucket: restored, NotBackingUp: api.NeedsTakeOver("this cluster was restored")}, []string{"restored 50 of 80 files", "exist only in the backup", "keep it in place"}},
+		{api.BucketStatus{Bucket: restored, Unreachable: true}, []string{"exist only in the backup", "cannot read"}},
+		{api.BucketStatus{Bucket: done, Space: &api.BackupSpace{Low: true}}, []string{"running out of space"}},
 	} {
 		f := wellAPI()
 		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Healthy: true, Bucket: &tt.bucket}

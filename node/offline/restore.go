@@ -119,7 +119,7 @@ func (r *restore) fillCatalog(ctx context.Context, fsm *raftfsm.FSM) error {
 	steps := []func(context.Context, *raftfsm.FSM) error{r.addBlobs, r.findRestInBucket, r.countPackages, r.followNewerFile}
 	if r.result.Object != "" {
 		steps = []func(context.Context, *raftfsm.FSM) error{
-			r.adoptBucket, r.addBlobs, r.countPackages, r.reportLostPackages, r.reportOtherBackups, r.reportPurged, r.followNewerObject,
+			r.adoptBucket, r.addBlobs, r.countPackages, r.findComplete, r.reportLostPackages, r.reportOtherBackups, r.reportPurged, r.followNewerObject,
 		}
 	}
 	for _, step := range steps {

@@ -155,6 +155,10 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	if r.RetentionPaused {
 		fmt.Fprintf(w, "%s: %s\n", render.RetentionPaused, render.ResumeRetention)
 	}
+	if r.Blobs.InBucket > 0 {
+		fmt.Fprintf(w, "the node has no copy of %s yet, and only reads from %s: keep that backup until `symkeep cluster check` shows that the nodes have all files\n",
+			render.Count(r.Blobs.InBucket, "file"), r.Bucket)
+	}
 	if r.Bucket != "" {
 		_, err = fmt.Fprintf(w, "the new cluster is not backing up, and only reads %s: if the old cluster is gone, start the nodes and run `symkeep bucket take-over --yes`\n", r.Bucket)
 	}
@@ -274,6 +278,9 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 	}
 	writeBucketError(w, r.BucketError)
 	fmt.Fprintf(w, "INCOMPLETE: files of %s are missing: %s\n", render.Count(lack, "good package"), advice)
+	if r.NewestComplete != "" {
+		fmt.Fprintf(w, "the newest complete backup is %s, which lacks all later pushes: to use it instead, restore into an empty directory with --object %[1]s\n", r.NewestComplete)
+	}
 }
 
 func writeBucketError(w io.Writer, why string) {

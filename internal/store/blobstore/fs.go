@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"symkeep/internal/sys/durable"
+	"symkeep/internal/sys/volume"
 )
 
 // File is what the store needs of an open file; *os.File is one.
@@ -70,3 +71,6 @@ func (OS) Mkdir(path string) error {
 
 // Sync implements FS.
 func (OS) Sync(path string) error { return durable.Sync(path) }
+
+// Usage implements FS.
+func (OS) Usage(path string) (used, avail int64, err error) { return volume.Usage(path) }

@@ -80,6 +80,15 @@ func (b *Bucket) CheckLargePut(ctx context.Context) error {
 	return err
 }
 
+// CheckRoom writes and deletes an object of this size below "check/". Unlike Usage, it notices quotas.
+func (b *Bucket) CheckRoom(ctx context.Context, size int64) error {
+	key := probeKey()
+	if err := b.Put(ctx, key, zeros{}, size); err != nil {
+		return err
+	}
+	return b.Delete(ctx, key)
+}
+
 type zeros struct{}
 
 // ReadAt implements io.ReaderAt.
@@ -99,6 +108,9 @@ func (b *Bucket) withProbe(ctx context.Context, key string, test func(part) erro
 		return Traits{}, err
 	}
 	versioned, err := b.putWhole(ctx, key, p)
+	if errors.Is(err, ErrFull) {
+		_, _ = b.isOnDataDisk(ctx) // deletes abandoned temporary files, which may be the cause
+	}
 	if err != nil {
 		return Traits{}, err
 	}

@@ -48,7 +48,7 @@ func (a Access) CheckWritable(u URL) error {
 
 // do runs a request, and turns its fault into an error.
 func (f *folder) do(ctx context.Context, r directory.Request) (directory.Response, error) {
-	if r.Op != directory.Read && r.Op != directory.List {
+	if !r.Op.OnlyReads() {
 		if err := f.access.CheckWritable(f.url); err != nil {
 			return directory.Response{}, err
 		}
@@ -187,6 +187,20 @@ func (f *folder) list(ctx context.Context, prefix string, cursor *string, yield 
 func (f *folder) remove(ctx context.Context, key string) (versionsRemain bool, err error) {
 	_, err = f.do(ctx, directory.Request{Op: directory.Remove, Key: key})
 	return false, err
+}
+
+// Usage returns the used and the available bytes on the file system of a directory. Both are 0 if they are unknown, and for S3 and Azure.
+func (b *Bucket) Usage(ctx context.Context) (used, avail int64, err error) {
+	f, ok := b.service.(*folder)
+	if !ok {
+		return 0, 0, nil
+	}
+	var resp directory.Response
+	err = retry(ctx, func() (err error) {
+		resp, err = f.do(ctx, directory.Request{Op: directory.Measure})
+		return err
+	})
+	return resp.Used, resp.Avail, b.explain(ctx, "measure", ".", err)
 }
 
 // isOnDataDisk reports whether the bucket is a directory on the disk of Access.DataDir. It also deletes abandoned temporary files.

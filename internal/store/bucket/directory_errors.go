@@ -13,6 +13,12 @@ import (
 // ErrNoBackup is the kind of ErrRefused for a directory that contains no backup, such as an empty mount point.
 var ErrNoBackup = fmt.Errorf("%w because it contains no backup", ErrRefused)
 
+// ErrFull is the kind of ErrRefused for a directory that has no room for an object.
+var ErrFull = fmt.Errorf("%w because it is full", ErrRefused)
+
+// FullAdvice says how to make room in a backup directory.
+const FullAdvice = "add disk space, or remove old builds with `symkeep package purge`"
+
 // The directories that deploy/systemd/symkeep.service makes writable, and those that it hides.
 var (
 	writableInUnit = []string{"/mnt", "/srv", "/backup"}
@@ -43,7 +49,7 @@ func directoryFailure(dir string, resp directory.Response) *failure {
 	case directory.Denied:
 		return refused("permission denied in %s: %s", dir, permissionAdvice(dir))
 	case directory.Full:
-		return refused("%s is full: add space or raise the quota; purging packages is not enough, because each deletion waits for a new backup", dir)
+		return &failure{ErrFull, dir + " is full: " + FullAdvice}
 	}
 	return &failure{ErrUnavailable, dir + ": " + resp.Detail}
 }

@@ -1,4 +1,4 @@
-// Package volume finds out where a directory is stored. Its functions block for as long as the file system does.
+// Package volume finds out where a directory is stored, and how full that place is. Its functions block for as long as the file system does.
 package volume
 
 import "slices"

@@ -62,7 +62,7 @@ func awaitsUpload(row catalog.Blob) bool {
 	return !row.InBucket && row.Refs > 0 && len(row.Holders) > 0
 }
 
-// awaitUploads waits for blobs to be uploaded, and reports whether all of them were. It gives up early if the bucket changes, or
+// awaitUploads waits for blobs to be uploaded, and reports whether all of them were. It gives up early if the bucket changes or is full, or
 // if uploads stall for a known reason. Otherwise it waits until the deadline, because the upload of a large blob shows no
 // progress.
 func (v *bucketScan) awaitUploads(ctx context.Context, awaited []catalog.Digest, deadline time.Time) bool {
@@ -86,7 +86,7 @@ func (v *bucketScan) awaitUploads(ctx context.Context, awaited []catalog.Digest,
 		b := v.Catalog.Bucket()
 		stalled := began.Sub(progress) >= stallLimit && (!reachable || v.hasAlarm(catalog.AlarmBucket))
 		bucketChanged := b.Number != v.store.Number || !b.Writable()
-		if stalled || bucketChanged || began.After(deadline) {
+		if stalled || bucketChanged || v.store.IsFull() || began.After(deadline) {
 			return false
 		}
 		if !sleep.For(ctx, poll/5+10*time.Since(began)) {

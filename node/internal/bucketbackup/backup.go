@@ -15,12 +15,13 @@ import (
 )
 
 // backupDue reports whether the bucket is writable and needs a backup now: on schedule, on request, to start the backup chain, after a
-// purge or another safety decision, after the loss of an object, or because an incomplete backup can now be completed.
+// purge or another safety decision, after the loss of an object or a change of the disk, or because an incomplete backup can
+// now be completed.
 func (s *Service) backupDue(b catalog.Bucket) bool {
 	decided := b.Chain.DueAt > 0 && s.Catalog.ClusterTime() >= b.Chain.DueAt
 	completable := b.Upload.Unsent > 0 && s.Catalog.Counts().Blobs == b.Blobs
 	missed := b.Missed > 0 && s.isDue(b.Upload, 0, time.Minute)
-	return b.Writable() && (b.AwaitsChain() || missed || decided || completable || s.isDue(b.Upload, b.BackupAsked, b.BackupEvery()))
+	return b.Writable() && (b.AwaitsChain() || s.diskChanged.Load() || missed || decided || completable || s.isDue(b.Upload, b.BackupAsked, b.BackupEvery()))
 }
 
 // backUp uploads the present catalog as soon as the bucket has its blobs. If some do not arrive, it uploads the catalog to protect all
@@ -29,7 +30,7 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 	if err := s.Cluster.ConfirmApplied(ctx); err != nil {
 		return err
 	}
-	if err := s.reconcileChain(ctx, store); err != nil {
+	if err := s.reconcileDisk(ctx, store); err != nil {
 		return err
 	}
 	before, clock := s.Catalog.Bucket(), s.Catalog.ClusterTime()
@@ -42,13 +43,16 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 	if err := v.reconcileListing(ctx); err != nil {
 		return err
 	}
+	if _, err := s.Link.Measure(ctx, store); err != nil { // tells awaitBlobs whether waiting can help
+		return err
+	}
 	if err := v.awaitBlobs(ctx, io.NewSectionReader(file, 0, v.run.Bytes)); err != nil {
 		return err
 	}
 	if v.run.Key, err = s.nextKey(ctx, store, before, v.run.At); err != nil {
 		return err
 	}
-	if err := store.PutPaced(ctx, v.run.Key, file, v.run.Bytes, s.Link.Pace); err != nil {
+	if err := s.putCatalog(ctx, store, v.run, file); err != nil {
 		return err
 	}
 	if err := savedcatalog.EachBlob(ctx, store.Bucket, v.run.Key, nil); err != nil { // older backups expire because this one exists
@@ -70,7 +74,10 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 		return err
 	}
 	s.Logger.Info("catalog copied to the bucket", "key", v.run.Key, "index", v.run.Index, "bytes", v.run.Bytes, "lost", v.run.Lost)
-	return s.expireCatalogs(ctx, store, before.Upload)
+	if err := s.expireCatalogs(ctx, store, before.Upload); err != nil {
+		return err
+	}
+	return s.protectReserve(ctx, store)
 }
 
 // nextKey returns a name that is greater than all others, also if a clock was wrong. It fails if another history has a newer backup.

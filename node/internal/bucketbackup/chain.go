@@ -48,9 +48,13 @@ func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 			return err
 		}
 	}
+	diskChanged := ownerErr == nil && isOtherDisk(b, chain)
+	s.diskChanged.Store(diskChanged)
 	switch {
 	case !store.IsCurrent():
 		return repo.ErrNoBucket
+	case diskChanged:
+		return errDiskChanged
 	case chain.Displaces(own):
 		return s.writeObjection(ctx, store, b, chain)
 	case b.Chain.DisplacedBy != "":

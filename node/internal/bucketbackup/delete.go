@@ -123,9 +123,16 @@ func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
 	}
 	d.Logger.Info("unused blobs deleted from the bucket", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.batches = slices.DeleteFunc(d.batches, func(b batch) bool { return b.published.Equal(first.published) })
-	return nil
+	d.mu.Unlock()
+	return d.useFreedRoom(ctx, store)
+}
+
+// isWaiting reports whether any blobs are queued for deletion from the current bucket.
+func (d *deleter) isWaiting(b catalog.Bucket) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.batches, func(q batch) bool { return q.bucket == b.Number && q.takeOver == b.Chain.Newest.TakeOver })
 }
 
 // withoutKept returns the blobs that no kept backup needs, which are safe to delete. It fails if a kept backup cannot be read.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
@@ -29,20 +30,26 @@ func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
 	case errors.Is(err, repo.ErrOtherOwner): // reconcileChain finds out why
 		return nil
 	case errors.Is(err, bucket.ErrNoBackup):
-		return fmt.Errorf("%w; if its disk is gone for good, run `symkeep bucket remove`, and then `symkeep bucket set %s`", err, datadir.Quote(b.URL))
+		return fmt.Errorf("%w; to start again on an empty disk, run `symkeep bucket remove`, and then `symkeep bucket set %s`", err, datadir.Quote(b.URL))
 	case err != nil && !errors.Is(err, repo.ErrNoOwner):
 		return err
 	}
 	traits, err := store.ProbeWith(ctx, func(key string) { s.compareWithLeader(ctx, store, key) })
 	s.Link.Note(repo.Probe, explainTimeout(err)) // a full or read-only directory still serves cold files
+	if errors.Is(err, bucket.ErrFull) {          // another cluster could not object, so the wait before deletions starts again
+		s.reachableSince.Store(new(time.Now()))
+	}
 	if store.Astray.Load() {
 		return repo.OtherDirectory(store.URL())
 	}
 	if traits.SameDisk && !b.SameDisk {
 		_, err := s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, SameDisk: new(true)})
-		return err
+		if err != nil {
+			return err
+		}
 	}
-	return nil
+	_, err = s.Link.Measure(ctx, store)
+	return err
 }
 
 // checkRelated returns an error if a directory with another owner has never been this cluster's. That is a wrong mount rather than a

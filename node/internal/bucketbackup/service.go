@@ -26,6 +26,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
@@ -68,6 +69,9 @@ type Service struct {
 	chainChecked   atomic.Bool               // this process has compared the chain with the catalog
 	reachableSince atomic.Pointer[time.Time] // nil if the last check of the bucket has failed
 
+	diskChanged    atomic.Bool               // see errDiskChanged
+	madeRoomInVain atomic.Pointer[time.Time] // when deletions from a full directory last failed to make a catalog fit
+
 	conflict            atomic.Pointer[api.NotBackingUp] // see noteConflict
 	unclaimed           atomic.Pointer[string]           // see watchDirectory
 	objectionUnreadable atomic.Bool                      // at the last check of the bucket
@@ -91,8 +95,11 @@ func (s *Service) Status() api.BucketStatus {
 	}
 	st := api.BucketStatus{
 		Bucket: b, BackupAgeSeconds: int64(max(age, 0) / time.Second), BackupOld: age > oldAfter*b.BackupEvery(),
-		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), NotBackingUp: s.notBackingUp(b), Problems: s.clusterProblems(b), Unchecked: !s.chainChecked.Load(),
-		Directory: s.ownDirectory(),
+		Waiting: max(0, s.Catalog.Counts().Blobs-b.Blobs), NotBackingUp: s.notBackingUp(b), Problems: s.clusterProblems(b),
+		Unchecked: !s.chainChecked.Load() || s.diskChanged.Load(), Unreachable: s.Link.Unreachable(), Directory: s.ownDirectory(),
+	}
+	if sp := s.lastSpace(); sp.Size > 0 && !st.Unreachable {
+		st.Space = &api.BackupSpace{SizeBytes: sp.Size, FreeBytes: sp.Free, ReserveBytes: sp.Reserve, Low: sp.Low}
 	}
 	if st.Waiting > 0 {
 		st.WaitingSeconds = int64(s.Catalog.ClusterTime()-s.Replicator.OldestWaiting()) / 1000
@@ -112,6 +119,18 @@ func (s *Service) withNodeProblems(problems []string, stopped *api.NotBackingUp)
 	return problems
 }
 
+// lastSpace returns the last measurement of the directory that the cluster backs up to, or the zero value.
+func (s *Service) lastSpace() repo.Space {
+	if b := s.Catalog.Bucket(); !b.IsDirectory() || !b.Writable() {
+		return repo.Space{}
+	}
+	store, err := s.Link.Current()
+	if err != nil {
+		return repo.Space{}
+	}
+	return store.Space()
+}
+
 func (s *Service) hasAlarm(code catalog.AlarmCode) bool {
 	return slices.ContainsFunc(s.Catalog.Alarms(), func(a catalog.Alarm) bool { return a.Code == code })
 }
@@ -123,7 +142,7 @@ func (s *Service) Lead(ctx context.Context) error {
 	s.leading.Store(true)
 	defer s.leading.Store(false)
 	deletions := &deleter{Service: s}
-	backUp := func(ctx context.Context, store *repo.Store) error { return s.backUp(ctx, store, deletions) }
+	backUp := func(ctx context.Context, store *repo.Store) error { return s.backUpMakingRoom(ctx, store, deletions) }
 	tasks.Go(func() { s.repeat(ctx, repo.Backup, s.backupDue, backUp) })
 	tasks.Go(func() { s.repeat(ctx, repo.Delete, deletions.due, deletions.deleteNext) })
 	tasks.Go(func() { s.repeat(ctx, repo.Compare, s.compareDue, s.compare) })
@@ -133,15 +152,21 @@ func (s *Service) Lead(ctx context.Context) error {
 	tasks.Go(func() { s.watchLost(ctx) })
 	defer s.SetAlarm(catalog.AlarmBackupOld, "")
 	defer s.SetAlarm(catalog.AlarmNotBackingUp, "")
+	defer s.SetAlarm(catalog.AlarmBackupDiskLow, "")
 	for sleep.For(ctx, firstRetry) {
 		st := s.Status()
-		var old, stopped string
+		var old, stopped, low string
 		if st.BackupOld {
 			old = fmt.Sprintf("no complete backup has been saved to the bucket in the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
 		}
 		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
 			stopped = st.NotBackingUp.String()
 		}
+		if s.lastSpace().Low {
+			f := render.LowBackupSpace(st.Bucket)
+			low = f.Found + ": " + f.Do
+		}
+		s.SetAlarm(catalog.AlarmBackupDiskLow, low)
 		s.SetAlarm(catalog.AlarmBackupOld, old)
 		s.SetAlarm(catalog.AlarmNotBackingUp, stopped)
 	}

@@ -19,6 +19,7 @@ import (
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/nodetest/clustertest"
 	"symkeep/raftfsm"
+	"symkeep/replication"
 )
 
 // A fixture is a Service with a real catalog and a bucket in memory. No background task runs, so a test calls each step itself.
@@ -27,23 +28,27 @@ type fixture struct {
 	t         *testing.T
 	cluster   *clustertest.Cluster
 	server    *buckettest.Memory
+	disk      *disk // nil for a bucket
 	store     *repo.Store
 	onRequest func(*http.Request) // may be nil
 }
 
 // run runs a subtest in virtual time, with a cluster that has saved one backup.
-func run(t *testing.T, name string, test func(*fixture)) {
+func run(t *testing.T, name string, test func(*fixture)) { runOn(t, name, nil, test) }
+
+// runOn is run with a backup directory on d, unless d is nil.
+func runOn(t *testing.T, name string, d *disk, test func(*fixture)) {
 	t.Run(name, func(t *testing.T) {
 		cluster := clustertest.New(t)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
-			test(newFixture(t, cluster))
+			test(newFixture(t, cluster, d))
 		})
 	})
 }
 
-func newFixture(t *testing.T, cluster *clustertest.Cluster) *fixture {
-	f := &fixture{t: t, cluster: cluster, server: buckettest.NewMemory()}
+func newFixture(t *testing.T, cluster *clustertest.Cluster, d *disk) *fixture {
+	f := &fixture{t: t, cluster: cluster, server: buckettest.NewMemory(), disk: d}
 	log := slog.New(slog.DiscardHandler)
 	blobs, err := blobstore.Open(blobstore.Config{Dir: t.TempDir(), Logger: log})
 	f.must(err)
@@ -56,14 +61,27 @@ func newFixture(t *testing.T, cluster *clustertest.Cluster) *fixture {
 			return err
 		},
 	}
+	url := buckettest.S3URL("http://127.0.0.1:1")
+	if d != nil {
+		url = t.TempDir()
+		d.dir = url
+		dir, err := bucket.Parse(url)
+		f.must(err)
+		link.Access = bucket.Access{Directory: dir, DirectoryClient: d, MayBeEmpty: true}
+		link.CatalogSize, link.PushLimit = func() int64 { return 0 }, 0.92
+	}
 	f.deleter = &deleter{Service: &Service{
 		Self: clustertest.Self, Catalog: cluster.FSM, Cluster: cluster, Link: link, Blobs: blobs, Logger: log, Now: time.Now,
-		Members:  members.New(clustertest.Self, "", cluster.FSM, nil, nil, time.Now()),
-		SetAlarm: func(catalog.AlarmCode, string) {},
+		Replicator: &replication.Replicator{},
+		Members:    members.New(clustertest.Self, "", cluster.FSM, nil, nil, time.Now()),
+		SetAlarm:   func(catalog.AlarmCode, string) {},
+		AskLeader: func(_ context.Context, _ time.Duration, local func() error, _ func(context.Context, string) error) error {
+			return local()
+		},
 		PeerAddr: func() string { return "127.0.0.1:1" },
 	}}
 	cluster.Dead = []catalog.NodeID{clustertest.Away}
-	cluster.Apply(raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: buckettest.S3URL("http://127.0.0.1:1")}, At: time.Now()})
+	cluster.Apply(raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: url}, At: time.Now()})
 	f.store, err = link.Current()
 	f.must(err)
 	f.must(f.store.Claim(t.Context()))

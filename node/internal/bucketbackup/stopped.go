@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/bucketbackup/savedcatalog"
@@ -33,6 +34,8 @@ func (s *Service) notBackingUp(b catalog.Bucket) *api.NotBackingUp {
 		return nil
 	case corruption != nil && s.leading.Load():
 		state = s.adviseOnCorruption()
+	case s.replacementDirectory(b) != "":
+		state.Before, state.Command = awaitCopiesAdvice, setDirectoryCommand(s.ownDirectory())
 	case state != nil:
 		s.adviseOnOtherBackups(b, state)
 	case conflict != nil:
@@ -54,6 +57,20 @@ func lostOwnership(b catalog.Bucket) *api.NotBackingUp {
 	}
 	return nil
 }
+
+const awaitCopiesAdvice = "wait until `symkeep cluster check` shows that the nodes have all files"
+
+// replacementDirectory returns this node's backup directory if the cluster was restored from another one, such as an off-site copy. It
+// cannot take that one over.
+func (s *Service) replacementDirectory(b catalog.Bucket) string {
+	restoredFrom, err := bucket.Parse(b.URL)
+	if err != nil || !b.ReadOnly || s.Link.Access.CheckWritable(restoredFrom) == nil {
+		return ""
+	}
+	return s.ownDirectory()
+}
+
+func setDirectoryCommand(dir string) string { return "symkeep bucket set " + datadir.Quote(dir) }
 
 // noteConflict takes the result of reconcileChain, and remembers a conflict with another cluster that the catalog does not record.
 func (s *Service) noteConflict(err error) {

@@ -40,6 +40,10 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 	if err != nil {
 		return st, err
 	}
+	if dir := s.replacementDirectory(b); dir != "" {
+		return st, fmt.Errorf("this cluster reads the backup in %s, but this node's backup directory is %s: %s, then run `%s`: %w",
+			b.URL, dir, awaitCopiesAdvice, setDirectoryCommand(dir), catalog.ErrConflict)
+	}
 	store, err := s.Link.Current()
 	if err != nil {
 		return st, s.rejection(err)
@@ -121,6 +125,13 @@ func (s *Service) planTakeOver(ctx context.Context, store *repo.Store, b catalog
 		return plan, err
 	}
 	keep := slices.Concat(b.Chain.Kept, last.Kept)
+	if isBehind(b, found.Newest) { // this disk may have a history of its own
+		other, err := s.compareWith(ctx, store, found.Newest.Key)
+		if err != nil {
+			return plan, err
+		}
+		newer, keep = append(newer, other), append(keep, found.Newest.Kept...)
+	}
 	for _, other := range newer {
 		if (catalog.Chain{Kept: keep}).Keeps(other.Key) {
 			continue

@@ -80,7 +80,7 @@ func (s *Service) checkAccess(ctx context.Context, limit time.Duration) error {
 	}
 	err = s.reconcileChain(ctx, store)
 	s.noteConflict(err)
-	if errors.Is(err, repo.ErrNotBackingUp) {
+	if errors.Is(err, repo.ErrNotBackingUp) || errors.Is(err, errDiskChanged) { // the leader's next backup deals with the disk
 		return nil
 	}
 	return explainTimeout(err)

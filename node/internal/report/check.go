@@ -373,9 +373,9 @@ func (in *inspection) disks(l *checklist) string {
 // diskAdvice returns what to do about a full disk. A smaller weight helps only if there are more nodes than copies of a blob.
 func (in *inspection) diskAdvice() string {
 	if len(in.layout.Nodes) > in.settings.Replicas {
-		return "add disk space, or reduce the node's weight with `symkeep cluster layout plan`"
+		return "add disk space, reduce the node's weight with `symkeep cluster layout plan`, or remove old builds with `symkeep package purge`"
 	}
-	return "add disk space or another node"
+	return "add disk space or another node, or remove old builds with `symkeep package purge`"
 }
 
 // copyAdvice returns what to do about missing copies: wait, or free space if a disk is too full for them.
@@ -453,7 +453,7 @@ func (in *inspection) copies(l *checklist) string {
 	case st.Lost > 0:
 		l.add(api.CheckError, "", "start the nodes that store them, or push the affected packages again (see `symkeep package list --lost`)", "%d of %d blobs have no replica on a running node", st.Lost, st.Blobs)
 	case st.Bucket != nil && st.Bucket.OnlyCopies > st.Bucket.ColdBlobs:
-		l.add(api.CheckWarning, "", in.copyAdvice(st.Nodes...), "the nodes still have to fetch %d blobs from the bucket", st.Bucket.OnlyCopies-st.Bucket.ColdBlobs)
+		in.onlyInBackup(l)
 	case in.anyBlob && in.fewest == 0:
 		l.add(api.CheckError, "", "start the nodes that stored them, or push their packages again", "some blobs have no replicas")
 	case in.anyBlob && in.fewest < 2 && wanted > 1:

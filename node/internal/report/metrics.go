@@ -56,6 +56,10 @@ func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
 		"symkeep_bucket_cold_bytes":  "Compressed size of the cold blobs, which are stored only in the bucket, in bytes.",
 		"symkeep_bucket_waiting":     "Referenced blobs waiting to be uploaded to the bucket.",
 
+		"symkeep_backup_disk_bytes":         "Size of the backup directory's file system, in bytes.",
+		"symkeep_backup_disk_free_bytes":    "Free space in the backup directory, including the reserve, in bytes.",
+		"symkeep_backup_disk_reserve_bytes": "Free space at which new files are no longer copied to the backup directory, in bytes.",
+
 		"symkeep_builds_need_action": "Versions that the Overview page shows in red, because a release or the main branch has a failed push or a gap.",
 
 		"symkeep_directory_backup_age_seconds": "Time since the last complete `symkeep backup save`. Absent before the first one. A node may learn of a backup 10 minutes late.",

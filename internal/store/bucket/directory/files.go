@@ -107,6 +107,9 @@ func (o operation) run() (Response, error) {
 	case Inspect:
 		o.deleteAbandoned()
 		return Response{SameDisk: volume.MayShareDisk(o.Dir, o.DataDir)}, nil
+	case Measure:
+		used, avail, _ := volume.Usage(o.Dir) // some file systems have no such figures, but still store files
+		return Response{Used: used, Avail: avail}, nil
 	}
 	return Response{}, errors.ErrUnsupported
 }

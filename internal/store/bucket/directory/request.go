@@ -18,7 +18,11 @@ const (
 	List              // return a page of the objects whose keys begin with Key, and which follow After
 	Remove            // delete Key
 	Inspect           // compare the directory's disk with that of DataDir, and delete abandoned temporary files
+	Measure           // return how full the directory's file system is
 )
+
+// OnlyReads reports whether a request of this kind leaves the directory as it is.
+func (op Op) OnlyReads() bool { return op == Read || op == List || op == Measure }
 
 // A Request is one operation on a directory.
 type Request struct {
@@ -42,6 +46,8 @@ type Response struct {
 	Data     []byte
 	More     bool // the listing continues
 	SameDisk bool
+
+	Used, Avail int64 // for Measure, in bytes; both are 0 if the file system doesn't tell
 }
 
 // A File describes an object.

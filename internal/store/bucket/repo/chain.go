@@ -144,15 +144,21 @@ func HasTraceOf(ctx context.Context, b *bucket.Bucket, l catalog.ChainLink) (boo
 	if l.Number == 0 {
 		return false, nil
 	}
-	found, err := readOldLink(ctx, b, l.Number)
-	if err != nil || found.Is(l) {
-		return err == nil, err
+	found, err := HasLink(ctx, b, l)
+	if err != nil || found {
+		return found, err
 	}
 	_, err = b.Stat(ctx, l.Key)
 	if errors.Is(err, bucket.ErrMissing) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// HasLink reports whether a link is part of the chain in a bucket.
+func HasLink(ctx context.Context, b *bucket.Bucket, l catalog.ChainLink) (bool, error) {
+	found, err := readOldLink(ctx, b, l.Number)
+	return found.Is(l), err
 }
 
 // Publish makes a link the end of the chain. The catalog must have the link already, so that any leader can repeat this.

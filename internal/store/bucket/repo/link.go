@@ -37,6 +37,10 @@ type Link struct {
 	Cached  func(catalog.Blob) bool                           // reports whether the disk cache has an answer from this packed form
 	Rate    func() int64                                      // bytes per second for Pace; nil or 0 means no limit
 
+	// These set the reserve of a directory.
+	CatalogSize func() int64 // estimates the bytes of the next catalog backup
+	PushLimit   float64      // the used share of a data disk at which the node rejects pushes
+
 	mu       sync.Mutex
 	store    *Store
 	failures map[Work]failure

@@ -45,6 +45,12 @@ func OtherDirectory(dir bucket.URL) error {
 	return problem{bucket.ErrRefused, fmt.Sprintf("this node and the leader see different directories at %s: mount the same storage there on every node", dir)}
 }
 
+// LacksOnlyCopies returns the error for a returning disk without some files that no node has. It wraps bucket.ErrRefused.
+func LacksOnlyCopies(dir bucket.URL) error {
+	return problem{bucket.ErrRefused, fmt.Sprintf("%s now contains an older backup, which lacks files that no running node has: "+
+		"mount the previous disk again, or run `symkeep bucket take-over --yes` if it is gone for good", dir)}
+}
+
 // OtherBackup returns the error for a directory with the backup of an unrelated cluster. restore is the command that would restore it on
 // this node. The error wraps bucket.ErrRefused.
 func OtherBackup(dir, restore string) error {

@@ -42,6 +42,7 @@ type Store struct {
 	Astray atomic.Bool
 
 	ownerCheck, deleteCheck *cachedCheck
+	room                    room
 }
 
 // A cachedCheck shares the result of a check between callers for OwnerValid.

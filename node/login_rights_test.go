@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/internal/tokens"
 )
 
 // A userDirectory is a node with single sign-on, and its provider.
@@ -44,7 +45,7 @@ func (d userDirectory) allow(group string, products ...string) api.JobRule {
 	return rule
 }
 
-// logIn returns the secret in the cookie of a new browser after a login, or "" if the login is refused.
+// logIn returns the cookie of a new browser after a login, or "" if the login is refused.
 func (d userDirectory) logIn(p oidctest.Provider) string {
 	d.issuer.ActAs(p)
 	jar, _ := cookiejar.New(nil)
@@ -55,11 +56,15 @@ func (d userDirectory) logIn(p oidctest.Provider) string {
 	resp.Body.Close()
 	root, _ := url.Parse(d.root)
 	for _, c := range jar.Cookies(root) {
-		if c.Name == api.TokenCookie {
+		if c.Name == d.cookieName() {
 			return c.Value
 		}
 	}
 	return ""
+}
+
+func (d userDirectory) cookieName() string {
+	return tokens.Browsers{Cluster: d.n.ClusterID}.SessionCookie()
 }
 
 // personalToken logs in and creates a token.
@@ -75,10 +80,14 @@ func (d userDirectory) personalToken(p oidctest.Provider) string {
 	return secret
 }
 
-// send sends a request with a secret in the cookie, and returns the status.
+// send sends a request with a token or a cookie, and returns the status.
 func (d userDirectory) send(method, path, secret string) int {
 	req, _ := http.NewRequestWithContext(d.t.Context(), method, d.root+path, nil)
-	req.AddCookie(&http.Cookie{Name: api.TokenCookie, Value: secret})
+	if access.IsSecret(secret) {
+		req.Header.Set(api.HeaderToken, secret)
+	} else if secret != "" {
+		req.AddCookie(&http.Cookie{Name: d.cookieName(), Value: secret})
+	}
 	resp, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
 		d.t.Fatal(err)

@@ -104,7 +104,7 @@ var pagesWithoutLists = []string{
 
 // TestEveryPageIsInListPages makes sure that TestLongLists includes new pages.
 func TestEveryPageIsInListPages(t *testing.T) {
-	routes := webui.New(nil, slog.New(slog.DiscardHandler), nil).Routes()
+	routes := webui.New(nil, slog.New(slog.DiscardHandler), nil, nil).Routes()
 	mux := http.NewServeMux()
 	for _, route := range routes {
 		mux.Handle(route, http.NotFoundHandler())

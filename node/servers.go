@@ -140,9 +140,10 @@ func (n *Node) serverConfig() symhttp.Config {
 
 // newPublicServer returns the server of debuggers, builds and people.
 func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *debugger.Handler, err error) {
+	sessions := tokens.Browsers{Tokens: n.tokenRegistry, Keys: n.keys, Cluster: n.ClusterID}
 	s, err = symhttp.NewPublic(cfg, symhttp.Public{
 		Log: n.log, Self: n.identity(), Tokens: n.newGate(), Health: probes{n.reporter, n.live}, Metrics: n.metrics, Refusals: n.reporter.RecentRequests(),
-		Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, n.signIn) },
+		Sessions: sessions, Pages: func(c *api.Client) http.Handler { return webui.New(c, n.log, sessions, n.signIn) },
 	})
 	if err != nil {
 		return nil, nil, err

@@ -167,7 +167,7 @@ func (l *loggingIn) confirmAuthority(ctx context.Context, cert *x509.Certificate
 // chooseToken asks the user for a token if the server needs one and no flag or variable has one. It returns what the
 // login allows.
 func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
-	who, err := Ask(ctx, l.next.servers(), (*api.Client).Identity)
+	who, err := l.identify(ctx)
 	if l.next.Token != "" || err != nil && !errors.Is(err, api.ErrRefused) {
 		return who, err
 	}
@@ -177,7 +177,7 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	}
 	if err == nil && !l.isRefusedAnywhere(ctx) { // the cluster is open, or this is a CI job; the stored token stays if it is still valid
 		l.next.Token = previous
-		if owner, err := Ask(ctx, l.next.servers(), (*api.Client).Identity); !errors.Is(err, api.ErrRefused) {
+		if owner, err := l.identify(ctx); !errors.Is(err, api.ErrRefused) {
 			return owner, err
 		}
 		l.next.Token = ""
@@ -193,7 +193,15 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	if l.next.Token = cmp.Or(typed, previous); l.next.Token == "" {
 		return who, &ExitError{ExitRefused, errors.New("no token given, but the server requires one: ask an operator to run `symkeep token create`")}
 	}
-	return Ask(ctx, l.next.servers(), (*api.Client).Identity)
+	return l.identify(ctx)
+}
+
+// identify returns what the next login allows. If it has a token, the server records the login.
+func (l *loggingIn) identify(ctx context.Context) (api.Identity, error) {
+	if l.next.Token == "" {
+		return Ask(ctx, l.next.servers(), (*api.Client).Identity)
+	}
+	return Ask(ctx, l.next.servers(), (*api.Client).LogIn)
 }
 
 // isRefusedAnywhere reports whether one of several servers wants a token. A node that has not joined its cluster yet wants none.

@@ -51,6 +51,7 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 		return
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		e.Outcome = audit.Refused
+	case rc.UserValue(loggedInKey{}) != nil: // logged whatever the route's setting is
 	case r.Audit == AuditRefusal, r.Audit == AuditOpened && made == nil:
 		return
 	case status >= http.StatusInternalServerError:
@@ -82,6 +83,9 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 	}
 	if failure, ok := rc.UserValue(failureKey{}).(*api.Error); ok {
 		e.Error = access.Redact(failure.Message)
+	}
+	if reason, ok := rc.UserValue(failedTestKey{}).(*string); ok && *reason != "" {
+		e.Outcome, e.Error = audit.Failed, access.Redact(*reason)
 	}
 	describeAnswer(rc, &e)
 	s.cfg.Audit.Write(e)
@@ -123,6 +127,8 @@ type (
 	failureKey struct{}
 
 	revocationsKey struct{}
+	loggedInKey    struct{}
+	failedTestKey  struct{}
 )
 
 // An auditedPackage is a package that a request has made.
@@ -136,6 +142,12 @@ type auditedPackage struct {
 // has a line in the audit log even if its status reports a failed verdict.
 func (rq *Request) AuditPackage(id catalog.PackageID, product, version string) {
 	rq.SetUserValue(packageKey{}, &auditedPackage{id, product, version})
+}
+
+// AuditLogin gives a request a line in the audit log, because someone has logged in with its token.
+func (rq *Request) AuditLogin() {
+	rq.SetUserValue(loggedInKey{}, true)
+	rq.SetUserValue(changeKey{}, new("logged in")) // the route does not show it
 }
 
 func (p *auditedPackage) details() json.RawMessage {
@@ -154,6 +166,9 @@ func withChange(ctx context.Context, rq *Request) context.Context {
 	revocations := new(audit.Revocations)
 	rq.SetUserValue(revocationsKey{}, revocations)
 	ctx = audit.WithRevocations(ctx, revocations)
+	failedTest := new(string)
+	rq.SetUserValue(failedTestKey{}, failedTest)
+	ctx = audit.WithFailedTest(ctx, failedTest)
 	return audit.WithLogin(audit.WithChange(ctx, change), login)
 }
 

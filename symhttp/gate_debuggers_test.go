@@ -161,7 +161,7 @@ func TestEndOfToken(t *testing.T) {
 // TestDeadTokenIsQuick checks that the server delays guesses, but not a debugger that repeats one wrong token.
 func TestDeadTokenIsQuick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := gate.New(newWorld(t).public(t).Tokens, gate.Proxies{}, gate.Hosts{}, 0)
+		g := gate.New(newWorld(t).public(t).Tokens, nil, gate.Proxies{}, gate.Hosts{}, 0)
 		var rc fasthttp.RequestCtx
 		rc.Init(&fasthttp.Request{}, nil, nil)
 		took := func(requests int, secret func() string) time.Duration {

@@ -28,6 +28,8 @@ type Public struct {
 	Self   Self
 	Tokens gate.Catalog
 	Health Health
+	// Sessions checks the cookies of the web UI. nil: they are ignored.
+	Sessions gate.Sessions
 	// Metrics is shown at /metrics; the server adds its own series. nil: only those.
 	Metrics *prometheus.Registry
 	// Pages makes the web UI, which calls /api/v1 through the client. nil: there is none.
@@ -74,7 +76,7 @@ func NewPublic(cfg Config, p Public) (*Server, error) {
 	}
 	s.metrics.register(p.Metrics)
 	s.public = &public{
-		gate:     gate.New(p.Tokens, cfg.Proxies, cfg.Hosts, cfg.ReachTimeout),
+		gate:     gate.New(p.Tokens, p.Sessions, cfg.Proxies, cfg.Hosts, cfg.ReachTimeout),
 		prefixes: []string{"/api/"},
 		health:   p.Health,
 		registry: p.Metrics,

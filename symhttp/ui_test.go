@@ -57,6 +57,18 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// fakeSessions has the secrets of tokens by cookie.
+type fakeSessions map[string]string
+
+func (fakeSessions) SessionCookie() string { return "session" }
+
+func (f fakeSessions) OpenSession(cookie string) (access.Session, error) {
+	if f[cookie] == "" {
+		return access.Session{}, catalog.ErrNotFound
+	}
+	return access.Session{ID: access.Hash(cookie), Secret: f[cookie]}, nil
+}
+
 // A visitor may do what the token in the cookie allows, and no other site can use the cookie.
 func TestPageLogin(t *testing.T) {
 	t.Parallel()
@@ -64,9 +76,17 @@ func TestPageLogin(t *testing.T) {
 	w.access.API = true
 	secret := w.grant(access.API, catalog.RolePusher)
 	p := w.public(t)
-	p.Pages = echoPages
+	p.Pages, p.Sessions = echoPages, fakeSessions{"sealed": secret}
 	addr := start(t, testConfig(), p)
-	cookie := "Cookie: other=1; " + api.TokenCookie + "=" + secret
+	cookie := "Cookie: other=1; session=sealed"
+	for _, lines := range [][]string{
+		{"Cookie: session=" + secret}, {"Cookie: symkeep_token=" + secret}, {bearer("sealed")}, {api.HeaderToken + ": sealed"},
+		{cookie, "X-Forwarded-For: 192.0.2.7", "X-Forwarded-Proto: http"},
+	} {
+		if a := ask(t, addr, "GET", "/api/v1/whoami", lines...); a.StatusCode != 401 {
+			t.Errorf("API with %q = %d, want 401", lines, a.StatusCode)
+		}
+	}
 	if a := ask(t, addr, "GET", "/ui/"); a.StatusCode != 403 {
 		t.Errorf("page without a login = %d, want the 403 of the test's pages", a.StatusCode)
 	}
@@ -130,7 +150,7 @@ func TestAuditOfVisits(t *testing.T) {
 	p.Pages = echoPages
 	addr, lines := audited(t, p)
 	ask(t, addr, "GET", "/ui/")
-	ask(t, addr, "GET", "/ui/", "Cookie: "+api.TokenCookie+"=skt_wrong")
+	ask(t, addr, "GET", "/ui/", bearer("skt_wrong"))
 	if got := lines(); len(got) != 1 || !strings.Contains(got[0], "mistyped") {
 		t.Errorf("audit log = %q, want one line about the wrong token", got)
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"symkeep/internal/api"
@@ -31,6 +32,8 @@ type guardedServer struct {
 
 	mu  sync.Mutex
 	got []string
+
+	logins atomic.Int32 // requests that a node would record as a login
 }
 
 func newGuardedServer(t *testing.T, ring nodeauth.Ring) *guardedServer {
@@ -62,6 +65,9 @@ func (s *guardedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 		json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeRefused, Message: "wrong token"}})
 		return
+	}
+	if r.FormValue("login") == "true" {
+		s.logins.Add(1)
 	}
 	json.NewEncoder(w).Encode(api.Identity{Role: catalog.RoleOperator, Label: "admin"})
 }
@@ -124,6 +130,15 @@ func TestLoginAndLogout(t *testing.T) {
 	p.run(ops.ExitUsage, "no server given", "token", "list")
 	if left, err := os.ReadDir(p.dir); err != nil || len(left) > 0 {
 		t.Errorf("after logout the folder has %v, %v, want nothing", left, err)
+	}
+}
+
+func TestLoginIsRecordedOnce(t *testing.T) {
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
+	p.run(0, "logged in", "SYMKEEP_TOKEN="+s.token, "login", s.URL, "--ca", s.caFile())
+	p.run(0, "admin", "whoami")
+	if got := s.logins.Load(); got != 1 {
+		t.Errorf("the server has recorded %d logins, want 1", got)
 	}
 }
 

@@ -9,9 +9,6 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// TokenCookie is the cookie with the token of a person who has logged in to the web interface.
-const TokenCookie = "symkeep_token"
-
 // NewInsideClient returns a client for the web interface of a node. It sends requests with t, inside the
 // process.
 func NewInsideClient(t http.RoundTripper) *Client {
@@ -58,10 +55,18 @@ func (c *Client) Identity(ctx context.Context) (Identity, error) {
 	return get[Identity](ctx, c, "/api/v1/whoami")
 }
 
-// IdentityOf returns the permissions of a token.
-func (c *Client) IdentityOf(ctx context.Context, secret string) (Identity, error) {
+// loginPath is whoami with a line in the audit log.
+const loginPath = "/api/v1/whoami?login=true"
+
+// LogIn is Identity, but the node records a login with this client's token in its audit log.
+func (c *Client) LogIn(ctx context.Context) (Identity, error) {
+	return get[Identity](ctx, c, loginPath)
+}
+
+// LogInWith is LogIn for another token.
+func (c *Client) LogInWith(ctx context.Context, secret string) (Identity, error) {
 	var out Identity
-	req, err := c.request(ctx, "GET", "/api/v1/whoami", nil)
+	req, err := c.request(ctx, "GET", loginPath, nil)
 	if err != nil {
 		return out, err
 	}

@@ -27,7 +27,7 @@ type phrase struct {
 var phrases = map[string]phrase{
 	actionPush:                                    {"push", "pushed", "a package", ""},
 	actionLogin:                                   {"log", "logged", "in with OpenID Connect", ""},
-	"GET /api/v1/whoami":                          {"log", "logged", "in", ""},
+	audit.ActionLogin:                             {"log", "logged", "in", ""},
 	actionLogout:                                  {"log", "logged", "out", ""},
 	audit.ActionDownload:                          {"download", "downloaded", "symbols", ""},
 	"retention delete":                            {"delete", "deleted", "a package", ""},
@@ -97,9 +97,9 @@ func ownAction(e audit.Entry) string {
 	return e.Action
 }
 
-// IsRoutine reports whether an entry of the audit log is about a push, or about a login or logout with OpenID Connect.
+// IsRoutine reports whether an entry of the audit log is about a push, a login or a logout.
 func IsRoutine(e audit.Entry) bool {
-	return ownAction(e) == actionPush || e.Action == actionLogin || e.Action == actionLogout
+	return ownAction(e) == actionPush || e.Action == actionLogin || e.Action == audit.ActionLogin || e.Action == actionLogout
 }
 
 // AuditEntry returns what somebody did or tried, and the other fields of the request or its error.

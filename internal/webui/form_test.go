@@ -37,7 +37,7 @@ func TestReadForm(t *testing.T) {
 
 // The interface has no client here, so a handler that runs panics.
 func TestUnreadFormRunsNoHandler(t *testing.T) {
-	u := New(nil, nil, nil)
+	u := New(nil, nil, nil, nil)
 	refused := func(what string, r *http.Request, status int) {
 		t.Helper()
 		w := httptest.NewRecorder()

@@ -11,6 +11,14 @@ import (
 	"symkeep/internal/render"
 )
 
+// Sessions creates the cookies with which browsers stay logged in.
+type Sessions interface {
+	// SessionCookie returns the name of the cookie.
+	SessionCookie() string
+	// BeginSession returns the value and the expiry of a new cookie for a valid token. tokenExpires is zero if it never expires.
+	BeginSession(secret string, tokenExpires time.Time) (cookie string, expires time.Time)
+}
+
 // A login is the content of the page that asks for a token.
 type login struct {
 	Next     string // page to show afterwards
@@ -35,13 +43,13 @@ func loginPath(r *http.Request) string {
 
 func (u *UI) showLogin(w http.ResponseWriter, r *http.Request) {
 	l := login{Next: localPath(r.FormValue("next"))}
-	if _, err := r.Cookie(api.TokenCookie); err == nil {
+	if u.hasSessionCookie(r) {
 		if _, err := u.api.Identity(r.Context()); statusOf(err) != http.StatusUnauthorized && statusOf(err) != http.StatusForbidden {
 			http.Redirect(w, r, l.Next, http.StatusSeeOther) // the token was not refused
 			return
 		}
 		l.Error = "Your login is no longer valid. Log in again."
-		deleteLoginCookie(w, r)
+		deleteCookie(w, r, u.sessions.SessionCookie())
 	}
 	u.askForToken(w, r, l)
 }
@@ -60,53 +68,70 @@ func (u *UI) askForToken(w http.ResponseWriter, r *http.Request, l login) {
 }
 
 func (u *UI) logIn(w http.ResponseWriter, r *http.Request) {
-	u.setLogin(w, r, strings.TrimSpace(r.FormValue("token")), login{Next: localPath(r.FormValue("next"))})
-}
-
-// setLogin stores a valid token in a cookie, and redirects to the next page. Browsers do not send the cookie
-// with requests from other sites, except for links to pages.
-func (u *UI) setLogin(w http.ResponseWriter, r *http.Request, secret string, l login) {
+	secret, l := strings.TrimSpace(r.FormValue("token")), login{Next: localPath(r.FormValue("next"))}
 	if secret == "" {
 		l.Error = "Enter a token."
 		u.askForToken(w, r, l)
 		return
 	}
-	who, err := u.api.IdentityOf(r.Context(), secret)
+	who, err := u.api.LogInWith(r.Context(), secret)
 	if err != nil {
 		l.Error = render.Refusal(message(err))
 		u.askForToken(w, r, l)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{
-		Name: api.TokenCookie, Value: secret, Path: "/", Expires: who.Expires, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode,
-	})
+	u.beginSession(w, r, secret, who.Expires)
 	http.Redirect(w, r, l.Next, http.StatusSeeOther)
 }
 
+// beginSession logs the browser in with a valid token.
+func (u *UI) beginSession(w http.ResponseWriter, r *http.Request, secret string, tokenExpires time.Time) {
+	value, expires := u.sessions.BeginSession(secret, tokenExpires)
+	http.SetCookie(w, loginCookie(r, u.sessions.SessionCookie(), value, expires))
+}
+
+func (u *UI) hasSessionCookie(r *http.Request) bool {
+	return len(r.CookiesNamed(u.sessions.SessionCookie())) > 0
+}
+
 func (u *UI) logOut(w http.ResponseWriter, r *http.Request) {
-	deleteLoginCookie(w, r)
+	deleteCookie(w, r, u.sessions.SessionCookie())
 	if err := u.endSession(r); err != nil {
-		text := "this browser is logged out, but a copy of its cookie would keep working for up to an hour, because the session could not be ended: "
+		text := "this browser is logged out, but a copy of its cookie would keep working until it expires, because the session could not be ended: "
 		u.askForToken(w, r, login{Next: Root, Error: text + message(err)})
 		return
 	}
 	http.Redirect(w, r, Root, http.StatusSeeOther)
 }
 
-// endSession revokes the visitor's single sign-on session, if there is one. A token that the visitor has entered stays valid.
+// endSession ends the visitor's session on all nodes, if there is one. A token that the visitor has entered stays valid.
 func (u *UI) endSession(r *http.Request) error {
-	who, err := u.api.Identity(r.Context())
-	if err == nil && who.SingleSignOn {
-		_, err = u.api.EndSession(r.Context())
+	if !u.hasSessionCookie(r) {
+		return nil
 	}
+	_, err := u.api.EndSession(r.Context())
 	if status := statusOf(err); status == http.StatusUnauthorized || status == http.StatusForbidden {
 		return nil // the login has already ended
 	}
 	return err
 }
 
-func deleteLoginCookie(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{Name: api.TokenCookie, Path: "/", Expires: time.Unix(1, 0), HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
+// loginCookie returns a cookie that browsers do not send with requests from other sites, except for links to pages.
+func loginCookie(r *http.Request, name, value string, expires time.Time) *http.Cookie {
+	return &http.Cookie{Name: name, Value: value, Path: "/", Expires: expires, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode}
+}
+
+func deleteCookie(w http.ResponseWriter, r *http.Request, name string) {
+	http.SetCookie(w, loginCookie(r, name, "", time.Unix(1, 0)))
+}
+
+// deleteTokenCookie deletes the cookie of earlier versions. It contains the token itself, which the browser would keep sending to
+// every port of the host.
+func deleteTokenCookie(w http.ResponseWriter, r *http.Request) {
+	const name = "symkeep_token"
+	if len(r.CookiesNamed(name)) > 0 {
+		deleteCookie(w, r, name)
+	}
 }
 
 // localPath returns next if it is a page of this interface, and otherwise the first page. So a link to the

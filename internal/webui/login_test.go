@@ -3,7 +3,10 @@ package webui
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -18,6 +21,31 @@ func beforeLogin(debuggers string) *fakeAPI {
 	}}
 }
 
+type fakeSessions struct{}
+
+func (fakeSessions) SessionCookie() string { return "session" }
+
+func (fakeSessions) BeginSession(string, time.Time) (string, time.Time) {
+	return "sealed", time.Unix(1_800_000_000, 0)
+}
+
+func TestLoginExplainsFirstToken(t *testing.T) {
+	wantPage(t, beforeLogin(api.AccessOpen).visit("GET", "/ui/login"), 200, "first token", "symkeep token create --data-dir DIR --role operator")
+}
+
+func TestLoginReplacesTokenCookie(t *testing.T) {
+	r := post("https://symbols/ui/login", urlEncoded, strings.NewReader("token=skt_x"))
+	r.AddCookie(&http.Cookie{Name: "symkeep_token", Value: "skt_x"})
+	got := newFakeAPI(catalog.RoleReader, catalog.StateGood).serve(r).Header().Values("Set-Cookie")
+	want := []string{
+		"symkeep_token=; Path=/; Expires=Thu, 01 Jan 1970 00:00:01 GMT; HttpOnly; Secure; SameSite=Lax",
+		"session=sealed; Path=/; Expires=Fri, 15 Jan 2027 08:00:00 GMT; HttpOnly; Secure; SameSite=Lax",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("cookies after a login = %q, want %q", got, want)
+	}
+}
+
 func TestLoginOverPlainHTTP(t *testing.T) {
 	f := beforeLogin(api.AccessOpen)
 	r := httptest.NewRequest("GET", "http://symbols:8480/ui/login?next=/ui/cluster", nil)
@@ -28,7 +56,7 @@ func TestLoginOverPlainHTTP(t *testing.T) {
 
 func TestLoginWithCookie(t *testing.T) {
 	r := httptest.NewRequest("GET", "/ui/login?next=/ui/cluster", nil)
-	r.AddCookie(&http.Cookie{Name: api.TokenCookie, Value: "skt_x"})
+	r.AddCookie(&http.Cookie{Name: "session", Value: "sealed"})
 	wantPage(t, beforeLogin(api.AccessToken).serve(r), 200, "no longer valid", "!connect a debugger")
 	if w := newFakeAPI(catalog.RoleReader, catalog.StateGood).serve(r); w.Header().Get("Location") != "/ui/cluster" || len(w.Result().Cookies()) > 0 {
 		t.Errorf("login page for a valid token has the header %v, want only a redirect", w.Header())

@@ -37,7 +37,7 @@ func answering(t *testing.T, answers map[string]any) (u *UI, last *string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return New(c, slog.New(slog.DiscardHandler), nil), last
+	return New(c, slog.New(slog.DiscardHandler), fakeSessions{}, nil), last
 }
 
 // load returns the status and the content of a page.

@@ -10,7 +10,7 @@ import (
 )
 
 func TestSectionsHaveRoutes(t *testing.T) {
-	u := New(nil, nil, nil)
+	u := New(nil, nil, nil, nil)
 	for _, tab := range tabs {
 		for _, s := range tab.sections {
 			if _, pattern := u.mux.Handler(httptest.NewRequest("GET", s.Path, nil)); pattern == "" || strings.Contains(pattern, "unknown") {

@@ -89,7 +89,7 @@ func (f *fakeAPI) visit(method, target string) *httptest.ResponseRecorder {
 }
 
 func (f *fakeAPI) serve(r *http.Request) *httptest.ResponseRecorder {
-	u := New(api.NewInsideClient(f), slog.New(slog.DiscardHandler), nil)
+	u := New(api.NewInsideClient(f), slog.New(slog.DiscardHandler), fakeSessions{}, nil)
 	u.nodesTime = time.Minute
 	w := httptest.NewRecorder()
 	u.ServeHTTP(w, r)

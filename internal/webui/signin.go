@@ -62,7 +62,7 @@ func (u *UI) returnFromProvider(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	l := login{Next: localPath(a.Next)}
-	secret, claims, err := u.finishLogin(r, a)
+	token, claims, err := u.finishLogin(r, a)
 	if errors.Is(err, oidc.ErrTooManyGroups) {
 		a.TooManyGroups = true
 		u.beginLogin(w, r, a)
@@ -73,27 +73,28 @@ func (u *UI) returnFromProvider(w http.ResponseWriter, r *http.Request) {
 		u.askForToken(w, r, l)
 		return
 	}
-	u.setLogin(w, r, secret, l)
+	u.beginSession(w, r, token.Secret, token.Expires)
+	http.Redirect(w, r, l.Next, http.StatusSeeOther)
 }
 
-// finishLogin returns the secret of a new session. If the cluster refuses the login, it returns the claims that the provider sent.
-func (u *UI) finishLogin(r *http.Request, a attempt) (secret string, claims oidc.Claims, err error) {
+// finishLogin returns the token of a new session. If the cluster refuses the login, it returns the claims that the provider sent.
+func (u *UI) finishLogin(r *http.Request, a attempt) (issued api.ExchangeResponse, claims oidc.Claims, err error) {
 	switch refused := r.FormValue("error"); refused {
 	case "":
 	case "invalid_scope":
-		return "", nil, fmt.Errorf("the login provider rejected a scope: %s: ask an operator to allow it at the provider or to change `--login-scopes`", r.FormValue("error_description"))
+		return issued, nil, fmt.Errorf("the login provider rejected a scope: %s: ask an operator to allow it at the provider or to change `--login-scopes`", r.FormValue("error_description"))
 	default:
-		return "", nil, fmt.Errorf("the login provider rejected the login: %s %s", refused, r.FormValue("error_description"))
+		return issued, nil, fmt.Errorf("the login provider rejected the login: %s %s", refused, r.FormValue("error_description"))
 	}
 	err = u.signIn.Finish(r.Context(), callback(r), r.FormValue("state"), r.FormValue("code"), a.Attempt, func(token string) error {
 		t, err := u.api.ExchangeToken(r.Context(), api.ExchangeRequest{IDToken: token})
-		secret = t.Secret
+		issued = t
 		if login := u.signIn.Pending(token); login != nil && statusOf(err) == http.StatusForbidden {
 			claims, _ = login.Complete(oidc.UnverifiedClaims(token)) // err already says why claims may be missing
 		}
 		return err
 	})
-	return secret, claims, err
+	return issued, claims, err
 }
 
 // readAttempt returns the attempt in the cookie, or the zero value if there is none.

@@ -23,6 +23,7 @@ const Root = "/ui/"
 type UI struct {
 	api       *api.Client
 	log       *slog.Logger
+	sessions  Sessions
 	signIn    *oidc.SignIn // nil if visitors can log in only with a token
 	mux       router
 	templates map[string]*template.Template // by the name of the page
@@ -39,8 +40,8 @@ type UI struct {
 
 // New returns the web interface of a node. client must send requests with the login of the visitor in their
 // context. signIn may be nil.
-func New(client *api.Client, log *slog.Logger, signIn *oidc.SignIn) *UI {
-	u := &UI{api: client, log: log, signIn: signIn, templates: parseTemplates(), nodesTime: nodesTime}
+func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.SignIn) *UI {
+	u := &UI{api: client, log: log, sessions: sessions, signIn: signIn, templates: parseTemplates(), nodesTime: nodesTime}
 	u.mux.HandleFunc("GET /ui/static/{name}", serveStatic)
 	u.mux.HandleFunc("GET "+manualPath+"{name...}", u.showManual)
 	u.mux.HandleFunc("GET /ui/login", u.showLogin)
@@ -136,6 +137,7 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cache-Control", "no-store")
+	deleteTokenCookie(w, r)
 	if r.URL.Path == strings.TrimSuffix(Root, "/") {
 		http.Redirect(w, r, Root, http.StatusMovedPermanently)
 		return

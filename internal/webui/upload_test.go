@@ -11,7 +11,7 @@ import (
 
 // Visitors who may only read do not see the link to the upload.
 func TestUploadIsForPushers(t *testing.T) {
-	u := New(nil, nil, nil)
+	u := New(nil, nil, nil, nil)
 	for role, want := range map[catalog.Role]bool{catalog.RoleReader: false, catalog.RolePusher: true, catalog.RoleOperator: true} {
 		w := httptest.NewRecorder()
 		p, err := u.upload(request{who: api.Identity{Role: role}})

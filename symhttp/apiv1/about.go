@@ -20,7 +20,7 @@ func About(s *symhttp.Server) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/openapi.json", reader, symhttp.Show(func(context.Context) (json.RawMessage, error) { return document() }), "return this OpenAPI document").Filtered(),
 		symhttp.Get("/api/v1/findings", reader, symhttp.Show(listFindings), "list all finding codes").Filtered(),
-		symhttp.Get("/api/v1/whoami", reader, symhttp.Show(whoami), "show the role and label of the caller's token").Filtered(),
+		symhttp.Get("/api/v1/whoami", reader, symhttp.Query(whoami, loginParam), "show the role and label of the caller's token").Filtered(),
 	)
 }
 
@@ -40,12 +40,17 @@ func listFindings(context.Context) (api.FindingsResponse, error) {
 	return api.FindingsResponse{Findings: validate.Checks()}, nil
 }
 
+var loginParam = openapi.InQuery[bool]("login", "true records a login with the token in the audit log")
+
 // whoami returns the role and the label of the caller. A caller without a token may do everything, because
 // otherwise the request would have been refused.
-func whoami(ctx context.Context) (api.Identity, error) {
+func whoami(ctx context.Context, rq *symhttp.Request) (api.Identity, error) {
 	t := access.CallerOf(ctx).Token
 	if t.Hash.IsZero() {
 		return api.Identity{Role: operator}, nil
+	}
+	if rq.Query("login") == "true" {
+		rq.AuditLogin()
 	}
 	return api.Identity{
 		Role: t.Role, Label: t.Label, Products: t.Products, NoSources: access.ScopeOf(ctx).NoSources, PusherOf: t.PusherOf, Expires: t.Expires,

@@ -45,6 +45,7 @@ const maxCached = 4096
 // A Gate checks the tokens of requests.
 type Gate struct {
 	catalog    Catalog
+	sessions   Sessions
 	proxies    Proxies
 	hosts      Hosts
 	accessWait time.Duration
@@ -56,9 +57,9 @@ type Gate struct {
 	cached map[catalog.Digest]*catalog.Token // the tokens are never changed
 }
 
-// New returns a gate. On a node that has just joined, a request waits up to accessWait for Catalog.Access.
-func New(c Catalog, proxies Proxies, hosts Hosts, accessWait time.Duration) *Gate {
-	return &Gate{catalog: c, proxies: proxies, hosts: hosts, accessWait: accessWait, cached: map[catalog.Digest]*catalog.Token{}}
+// New returns a gate. On a node that has just joined, a request waits up to accessWait for Catalog.Access. sessions may be nil.
+func New(c Catalog, sessions Sessions, proxies Proxies, hosts Hosts, accessWait time.Duration) *Gate {
+	return &Gate{catalog: c, sessions: sessions, proxies: proxies, hosts: hosts, accessWait: accessWait, cached: map[catalog.Digest]*catalog.Token{}}
 }
 
 // Authorize returns an error unless the token of a request has the necessary role, or the cluster is open to everybody. It also
@@ -79,8 +80,9 @@ func (g *Gate) AuthorizeFiltered(rc *fasthttp.RequestCtx, need catalog.Role, rea
 	}
 	secret := readSecret(&rc.Request)
 	t, err := g.login(rc, secret, g.secretFailed)
+	who.Session = sessionOf(rc)
 	if v := visitOf(rc); v != nil && secret == "" {
-		t, err = v.token, v.refused
+		t, who.Session, err = v.token, v.session, v.refused
 	}
 	if t != nil {
 		who.Token, who.Origin.Token, who.Origin.Label = *t, t.ID(), t.Label
@@ -137,9 +139,8 @@ func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Rol
 			return err
 		case a.API:
 			return errNoToken
-		case g.isOutsider(rc):
-			return errNotLocal
 		}
+		return g.checkOutsider(rc)
 	case t.Debugger:
 		return forbidden("token %s (%s) is a debugger token: this request requires an API token with %s (API tokens start with %s)", t.ID(), t.Label, describeNeed(need), access.API)
 	case !t.Role.Includes(need):
@@ -168,12 +169,15 @@ func (g *Gate) access() (catalog.Access, error) {
 	return a, err
 }
 
-// login returns the token that belongs to the secret in a request, or nil if the request has no secret. An
+// login returns the token that belongs to the secret in a request or else to its cookie, or nil if the request has neither. An
 // invalid token is an error even if the request needs none, because its owner must notice that it does not
 // work. For an expired token, login returns the token and an error. It calls failed for a secret that belongs to no token.
 func (g *Gate) login(rc *fasthttp.RequestCtx, secret string, failed func(from netip.Addr, secret string)) (*catalog.Token, error) {
 	if secret == "" {
-		return nil, nil
+		var err error
+		if secret, err = g.sessionSecret(rc); secret == "" {
+			return nil, err
+		}
 	}
 	from, private := g.proxies.Client(rc)
 	if strings.HasPrefix(secret, string(access.API)) && !private {

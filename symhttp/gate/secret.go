@@ -17,8 +17,8 @@ type SecretReader func(*fasthttp.Request) string
 
 var tokenHeader, authorizationHeader = []byte(api.HeaderToken), []byte("Authorization")
 
-// HeaderSecret is the SecretReader of /api/v1, the web interface and debuggers. It reads the header X-Symkeep-Token, Authorization
-// with the scheme Bearer or Basic, or the cookie of the web interface. It ignores passwords that do not have the form of a secret,
+// HeaderSecret is the SecretReader of /api/v1, the web interface and debuggers. It reads the header X-Symkeep-Token, or Authorization
+// with the scheme Bearer or Basic. It ignores passwords that do not have the form of a secret,
 // because they belong to a proxy in front of the node.
 func HeaderSecret(req *fasthttp.Request) string {
 	h := &req.Header
@@ -27,7 +27,7 @@ func HeaderSecret(req *fasthttp.Request) string {
 	}
 	line := h.PeekCanonical(authorizationHeader)
 	if len(line) == 0 {
-		return string(h.Cookie(api.TokenCookie))
+		return ""
 	}
 	scheme, value, _ := strings.Cut(string(line), " ")
 	value = strings.TrimSpace(value)

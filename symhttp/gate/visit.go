@@ -13,6 +13,7 @@ import (
 // of the visitor.
 type visit struct {
 	token   *catalog.Token // nil if the visitor has none
+	session catalog.Digest // see access.Caller
 	refused error          // error of the login, for example because the token is not valid
 	from    netip.Addr
 	private bool // nobody else can read the request on its way
@@ -29,6 +30,7 @@ func (g *Gate) BeginVisit(ctx context.Context, rc *fasthttp.RequestCtx) context.
 	v := &visit{foreignHost: g.checkHost(rc), outsider: g.checkOutsider(rc)}
 	v.from, v.private = g.proxies.Client(rc)
 	v.token, v.refused = g.login(rc, HeaderSecret(&rc.Request), g.secretFailed)
+	v.session = sessionOf(rc)
 	return context.WithValue(ctx, visitKey{}, v)
 }
 
@@ -47,7 +49,8 @@ func JoinVisit(ctx context.Context, rc *fasthttp.RequestCtx) bool {
 func BeforeLogin(rc *fasthttp.RequestCtx) bool {
 	v := visitOf(rc)
 	if v == nil {
-		return string(rc.RequestURI()) == "/api/v1/whoami" && HeaderSecret(&rc.Request) == "" && len(rc.Request.Header.PeekCanonical(authorizationHeader)) == 0
+		hasCredentials := HeaderSecret(&rc.Request) != "" || len(rc.Request.Header.PeekCanonical(authorizationHeader)) > 0 || rc.UserValue(sessionKey{}) != nil
+		return string(rc.RequestURI()) == "/api/v1/whoami" && !hasCredentials
 	}
 	return v.token == nil && v.refused == nil && HeaderSecret(&rc.Request) == ""
 }

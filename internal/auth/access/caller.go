@@ -11,6 +11,8 @@ type Caller struct {
 	Token  catalog.Token // the zero value if no token came with the request
 	Origin catalog.Origin
 
+	Session catalog.Digest // Session.ID if the token came in a browser's cookie
+
 	OwnsDataDir bool // the request came through the socket in the data directory, which never needs a token
 }
 

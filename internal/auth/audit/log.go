@@ -31,6 +31,9 @@ const (
 // ActionDownload is the action of an entry about a debugger's request.
 const ActionDownload = "download symbols"
 
+// ActionLogin is the action of an entry about a login with a token, in a browser or with `symkeep login`.
+const ActionLogin = "GET /api/v1/whoami"
+
 // An Entry is one line of the log.
 type Entry struct {
 	Time    time.Time       `json:"time"`              // when the request arrived
@@ -52,7 +55,7 @@ type Entry struct {
 
 const (
 	failuresEvery = time.Minute
-	failuresMost  = 60          // refused and failed requests in failuresEvery: a flood must not push the changes out of the log
+	failuresMost  = 60          // failures, and also logins, in failuresEvery: a flood must not push the changes out of the log
 	endPatience   = time.Second // of Run, for a write that hangs
 )
 
@@ -64,8 +67,9 @@ type Log struct {
 	lines  *Lines
 
 	mu       sync.Mutex
-	since    time.Time // begin of the minute that failures are of
+	since    time.Time // begin of the minute that the counts are of
 	failures int       // refused and failed requests
+	logins   int       // counted separately, so that failures cannot hide them
 }
 
 // Open returns a log that appends to the file at path, or writes to standard output if path is "-". The error
@@ -90,22 +94,29 @@ func (l *Log) Write(e Entry) {
 		return
 	}
 	e.Node = l.node
-	if e.Outcome != Done && !l.allowFailure(e.Time) {
+	if !l.allow(e) {
 		l.lines.Drop()
 		return
 	}
 	l.lines.Add(line(e))
 }
 
-// allowFailure counts one more request that was not done.
-func (l *Log) allowFailure(now time.Time) bool {
+// allow counts a failure or a login, which need no right to change anything, and reports whether it is within the limit.
+func (l *Log) allow(e Entry) bool {
+	count := &l.failures
+	if e.Outcome == Done {
+		if e.Action != ActionLogin {
+			return true
+		}
+		count = &l.logins
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.since) >= failuresEvery {
-		l.since, l.failures = now, 0
+	if e.Time.Sub(l.since) >= failuresEvery {
+		l.since, l.failures, l.logins = e.Time, 0, 0
 	}
-	l.failures++
-	return l.failures <= failuresMost
+	*count++
+	return *count <= failuresMost
 }
 
 // Run waits until ctx ends, and then until all entries are written. A write that hangs is given up after a second: its

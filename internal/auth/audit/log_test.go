@@ -99,6 +99,26 @@ func TestFlood(t *testing.T) {
 	}
 }
 
+// TestFloodOfLogins expects that logins are limited too, but that refusals don't use up their limit.
+func TestFloodOfLogins(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "audit.log")
+	l, stop := begin(t, path, slog.New(slog.DiscardHandler))
+	now := time.Now()
+	for _, outcome := range []audit.Outcome{audit.Refused, audit.Done} {
+		for range 70 {
+			l.Write(audit.Entry{Time: now, Action: audit.ActionLogin, Outcome: outcome})
+		}
+	}
+	stop()
+	counts := map[audit.Outcome]int{}
+	for _, e := range entries(t, path) {
+		counts[e.Outcome]++
+	}
+	if counts[audit.Refused] != 60 || counts[audit.Done] != 60 {
+		t.Errorf("log has %v, want 60 refused and 60 done", counts)
+	}
+}
+
 // TestFullDisk loses entries while the disk is full, and says so in both logs.
 func TestFullDisk(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {

@@ -152,10 +152,14 @@ func (s *Service) TestNotify(ctx context.Context, r api.NotifyTestRequest) (api.
 			out.Warnings = append(out.Warnings, notify.UnknownProducts(rule, s.cfg.Catalog.ProductNames)...)
 		}
 	}
+	if len(trials) == 0 {
+		audit.TestFailed(ctx, "there are no recipients")
+	}
 	for _, t := range trials {
 		result := api.NotifyTestResult{Target: t.Target}
 		if t.Err != nil {
 			result.Error = t.Err.Error()
+			audit.TestFailed(ctx, "%s: %s", t.Target, result.Error)
 		}
 		out.Results = append(out.Results, result)
 	}

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
@@ -46,6 +48,7 @@ type Registry struct {
 	uses     uses
 	verifier *oidc.Verifier
 	jobs     jobTokens
+	logouts  *rate.Limiter
 	creating chan struct{} // held while a personal token is created, so that parallel requests respect the limits
 
 	unconfirmed atomic.Pointer[pastRevocations] // nil once the catalog is known to have them
@@ -55,6 +58,7 @@ type Registry struct {
 // New returns a Registry. Call Run.
 func New(cfg Config) *Registry {
 	r := &Registry{cfg: cfg, verifier: oidc.NewVerifier(fault.Now), creating: make(chan struct{}, 1), repeating: make(chan struct{}, 1)}
+	r.logouts = rate.NewLimiter(rate.Every(time.Minute/logoutsPerMinute), logoutsPerMinute)
 	r.loadRevocations()
 	return r
 }

@@ -13,13 +13,18 @@ import (
 	"symkeep/raftfsm"
 )
 
-// EndSession revokes the single sign-on session that sent the request.
+// EndSession ends the browser session that sent the request, and returns its token. The token is revoked only if single sign-on has
+// created it.
 func (r *Registry) EndSession(ctx context.Context) (api.Token, error) {
-	session := access.CallerOf(ctx).Token
-	if !session.IsSession() {
-		return api.Token{}, api.ErrNoSession
+	who := access.CallerOf(ctx)
+	token := api.NewToken(who.Token, fault.Now())
+	switch {
+	case who.Token.IsSession():
+		return token, r.revoke(ctx, []catalog.Token{who.Token})
+	case !who.Session.IsZero():
+		return token, r.recordLogout(ctx, who.Session, who.Token)
 	}
-	return api.NewToken(session, fault.Now()), r.revoke(ctx, []catalog.Token{session})
+	return api.Token{}, api.ErrNoSession
 }
 
 // reviewTokens applies what a login shows about a person to their existing tokens. owner lists the rules that they match now, and lost

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
@@ -54,7 +55,19 @@ func (s Settings) TestUpstreams(ctx context.Context, r api.TestUpstreamsRequest)
 		out.File, err = s.fetchForTest(ctx, r.Key, until)
 		out.Passed = out.Passed && err == nil && out.File.IsServed()
 	}
+	auditFailures(ctx, out)
 	return out, err
+}
+
+func auditFailures(ctx context.Context, tests api.UpstreamTests) {
+	for _, u := range tests.Upstreams {
+		if i := slices.IndexFunc(u.Nodes, func(t upstream.Test) bool { return t.Error != "" }); i >= 0 {
+			audit.TestFailed(ctx, "%s from node %s: %s", u.Name, u.Nodes[i].Node, u.Nodes[i].Error)
+		}
+	}
+	if tests.File != nil && !tests.File.IsServed() {
+		audit.TestFailed(ctx, "the requested file is not served")
+	}
 }
 
 // fetchForTest asks the upstreams for a valid query, unless a package has the file. It returns the answer of find after that.

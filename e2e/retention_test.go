@@ -66,18 +66,18 @@ func TestShippedReleasesAreKept(t *testing.T) {
 	sh.want(0, `symkeep token create --role reader reader >reader
 		for product in engine game; do symkeep token create --role pusher --product $product $product >$product; done`)
 	const check = "symkeep release check game 1.0 game-1.0.so engine-101.so --token-file "
-	for _, token := range []string{"reader", "engine"} {
-		sh.want(0, check+token, "is complete", "warning: game 1.0 ships files from engine 101", "!Retention keeps")
-	}
+	sh.want(0, check+"reader", "is complete", "warning: game 1.0 ships files from engine 101", "!Retention keeps")
+	sh.want(1, check+"engine", "!is complete")
 	sh.want(0, "symkeep retention preview", "engine 101 delete")
 	for _, token := range []string{"game", "reader"} {
 		sh.want(0, check+token, "Retention keeps the symbols from engine 101", "!warning")
 	}
 	sh.want(0, "symkeep retention preview", "engine 101 keep", "game 1.0 ships engine-101.so")
-	sh.want(1, "symkeep package purge --product engine --version 101 --yes --token-file engine", "game 1.0")
+	sh.want(1, "symkeep package purge --product engine --version 101 --yes --token-file engine", "a pinned release of another product", "!game 1.0")
 	sh.want(0, "symkeep release check game 1.0")
 	const engineID = "$(symkeep package list --product engine --version 101 | awk 'NR == 2 { print $1 }')"
-	sh.want(0, "symkeep package purge --token-file engine "+engineID, "game 1.0, loses engine-101.so")
+	sh.want(0, "id="+engineID+"; symkeep package unpin --token-file engine $id; symkeep package purge --token-file engine $id",
+		"a pinned release of another product", "1 other package will lose required files", "!game 1.0")
 	sh.want(3, "symkeep release check game 1.0", "engine-101.so", "was deleted")
 	sh.want(0, "symkeep release accept game --all 1.0; symkeep release check game 1.0", "is complete")
 

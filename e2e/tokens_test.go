@@ -72,7 +72,7 @@ func TestTokens(t *testing.T) {
 		t.Errorf("push of another product says %q", r.stderr)
 	}
 	id := string(lastResult(t, run(0, asAdmin, other...)).Package)
-	run(5, asNightly, "package", "delete", id, "--server", n.url())
+	run(1, asNightly, "package", "delete", id, "--server", n.url()) // the token cannot even see it
 	run(0, asAdmin, "package", "delete", id, "--server", n.url())
 	for _, got := range []answer{
 		curl(t, n.url()+"/t/"+desks+"/"+f.ids["PDB_KEY"]), curl(t, n.url()+"/"+f.ids["PDB_KEY"], "-u", "_:"+desks),

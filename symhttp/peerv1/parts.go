@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/peerapi"
 	"symkeep/symhttp"
 )
 
@@ -17,6 +18,8 @@ type PartCollector interface {
 	PartsProgress(ctx context.Context, p upload.Part) (upload.Progress, error)
 	// AddPart adds a part to its upload.
 	AddPart(ctx context.Context, p upload.Part, body []byte) (upload.Progress, error)
+	// Unproven returns those of some blobs that a package has not uploaded to this node in full.
+	Unproven(ctx context.Context, blobs peerapi.PackageBlobs) (peerapi.PackageBlobs, error)
 }
 
 // Parts returns the routes that members use to find the node that collects an upload, and to forward parts to it.
@@ -36,5 +39,6 @@ func Parts(node PartCollector) symhttp.Group {
 	return group(
 		route("POST", "/peer/v1/parts", symhttp.Answer(add), "add a part to an upload that this node is receiving"),
 		route("POST", "/peer/v1/parts/progress", symhttp.Change(node.PartsProgress), "return how much of an upload this node has received"),
+		route("POST", "/peer/v1/unproven", symhttp.Change(node.Unproven), "return the blobs that a package has not uploaded to this node"),
 	)
 }

@@ -43,6 +43,9 @@ type Part struct {
 
 	// Acquire asks the collecting node to make Package the sender of the blob. It is used only between nodes.
 	Acquire bool `json:"acquire,omitempty"`
+
+	// Prover is Package if that has to send the blob even though it may be stored. Each node decides this itself.
+	Prover catalog.PackageID `json:"-"`
 }
 
 // Progress is the state of a multipart upload.

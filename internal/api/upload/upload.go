@@ -16,6 +16,8 @@ type Blob struct {
 	Size    int64 // bytes of the body
 	Length  int64 // bytes to send in all; 0 if the client only asks for the state
 	Anew    bool  // the client sends all bytes, even those that the node has acknowledged; Offset is 0
+
+	Prover catalog.PackageID // as in Part
 }
 
 // A State says how much of a blob this node has received.

@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/files/extract"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
+	"symkeep/node/internal/cluster"
 )
 
 const (
@@ -232,6 +233,9 @@ func (g *Ingester) storeMembers(ctx context.Context, id catalog.PackageID, membe
 			continue
 		}
 		seen[m.SHA256] = true
+		if len(cluster.LimitOf(ctx)) > 0 { // this node has computed the digest
+			g.proofs.add(id, m.SHA256)
+		}
 		if _, held[m.SHA256] = g.heldReceipt(m.SHA256); !held[m.SHA256] {
 			group.Go(func() error { return g.storeMember(gctx, id, m) })
 		}

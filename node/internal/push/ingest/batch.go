@@ -21,6 +21,7 @@ const (
 type batchFile struct {
 	catalog.File
 	content part
+	key     sessionKey
 }
 
 // AddBatch verifies several whole blobs, syncs them to the disk together, and returns when enough other members have copied all of
@@ -40,7 +41,7 @@ func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchRe
 		return upload.BatchResult{}, fmt.Errorf("this node is busy with other batches: try again later: %w", catalog.ErrUnavailable)
 	}
 	defer g.batchFiles.Release(int64(len(files)))
-	if err := g.storeBatch(ctx, b.Encoding, files); err != nil {
+	if err := g.storeBatch(ctx, files); err != nil {
 		g.logDiskError(b.Package, err)
 		return upload.BatchResult{}, err
 	}
@@ -79,8 +80,9 @@ func (g *Ingester) neededFiles(ctx context.Context, b upload.Batch, blobs []uplo
 		if total > upload.MaxPartRaw {
 			return nil, fmt.Errorf("package %s: the batch exceeds the limit of %d uncompressed bytes: %w", b.Package, upload.MaxPartRaw, catalog.ErrInvalid)
 		}
-		if _, held := g.heldReceipt(blob.Digest); !held {
-			files = append(files, batchFile{f, content})
+		key := sessionKey{digest: f.SHA256, length: f.Size, parts: b.Encoding, prover: g.proverOf(b.Package, f.SHA256)}
+		if _, held := g.receiptFor(key); !held {
+			files = append(files, batchFile{f, content, key})
 		}
 	}
 	return files, nil
@@ -88,13 +90,13 @@ func (g *Ingester) neededFiles(ctx context.Context, b upload.Batch, blobs []uplo
 
 // storeBatch returns when this node has stored all files. Their sessions are not in the table, because nobody can continue them. If
 // another upload stores one of the blobs meanwhile, the store keeps the first copy.
-func (g *Ingester) storeBatch(ctx context.Context, e upload.Encoding, files []batchFile) error {
+func (g *Ingester) storeBatch(ctx context.Context, files []batchFile) error {
 	var staged []blobstore.Staged
 	for _, f := range files {
-		if g.store.Has(f.SHA256) {
+		if g.isStored(f.key) {
 			continue
 		}
-		s := &session{sessionKey: sessionKey{digest: f.SHA256, length: f.Size, parts: e}}
+		s := &session{sessionKey: f.key}
 		defer g.endSession(s)
 		if err := g.writePart(ctx, s, f.File, f.content); err != nil {
 			return partError(f.File, err)

@@ -85,7 +85,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 		return 0, err
 	}
 	defer s.unlock()
-	if g.store.Has(p.Digest) {
+	if g.isStored(s.sessionKey) {
 		g.endSession(s)
 		return f.Size, nil
 	}

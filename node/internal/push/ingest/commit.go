@@ -35,7 +35,7 @@ func (g *Ingester) CommitPackage(ctx context.Context, id catalog.PackageID, r ap
 	if p.Files == 0 && r.Files == 0 {
 		return api.CommitResponse{}, fmt.Errorf("package %s: nothing to commit: it contains no symbol files or executables: %w", id, catalog.ErrConflict)
 	}
-	lacking, err := g.confirmCopies(ctx, id)
+	lacking, err := g.confirmCopies(ctx, p)
 	if err != nil || len(lacking) > 0 {
 		return api.CommitResponse{State: p.State, Lacking: lacking}, err
 	}
@@ -53,11 +53,11 @@ func (g *Ingester) proposeCommit(ctx context.Context, id catalog.PackageID, r ap
 }
 
 // confirmCopies asks the members which blobs of a package they have, and records the answers. It returns the blobs that have
-// too few copies.
-func (g *Ingester) confirmCopies(ctx context.Context, id catalog.PackageID) (lacking []catalog.Digest, err error) {
+// too few copies, or that the package has to upload anyway.
+func (g *Ingester) confirmCopies(ctx context.Context, p catalog.Package) (lacking []catalog.Digest, err error) {
 	seen := map[catalog.Digest]bool{}
 	for after := -1; ; {
-		files, err := g.fsm.Files(id, after, filesPerRead)
+		files, err := g.fsm.Files(p.ID, after, filesPerRead)
 		if err != nil || len(files) == 0 {
 			return lacking, err
 		}
@@ -73,7 +73,11 @@ func (g *Ingester) confirmCopies(ctx context.Context, id catalog.PackageID) (lac
 		if err != nil {
 			return nil, err
 		}
-		lacking = append(lacking, short...)
+		unproven, err := g.unprovenAnywhere(ctx, p, digests)
+		if err != nil {
+			return nil, err
+		}
+		lacking = append(lacking, appendMissing(short, unproven)...)
 	}
 }
 

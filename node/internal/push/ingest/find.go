@@ -26,7 +26,9 @@ func (g *Ingester) FindParts(ctx context.Context, p upload.Part) (upload.Progres
 	if err != nil {
 		return upload.Progress{}, err
 	}
-	if _, ok := g.heldReceipt(p.Digest); ok {
+	p.Prover = g.proverOf(p.Package, p.Digest)
+	key := partKey(p, f)
+	if _, ok := g.receiptFor(key); ok {
 		return g.storedProgress(f), nil
 	}
 	// Register here before asking the peers. If two nodes do this at the same time, at least one of them sees the other.
@@ -37,7 +39,7 @@ func (g *Ingester) FindParts(ctx context.Context, p upload.Part) (upload.Progres
 		best = g.searchPeers(ctx, p, f, best)
 	}
 	if best.Node != g.self {
-		g.senders.release(partKey(p, f), p.Package)
+		g.senders.release(key, p.Package)
 		ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 		defer cancel()
 		acquired, err := g.peers.PartsProgress(ctx, g.cluster.PeerAddr(best.Node), acquire)
@@ -89,6 +91,7 @@ func (g *Ingester) PartsProgress(ctx context.Context, p upload.Part) (upload.Pro
 	if err != nil {
 		return upload.Progress{}, err
 	}
+	p.Prover = g.proverOf(p.Package, p.Digest)
 	return g.localProgress(ctx, p, f), g.refuses()
 }
 
@@ -114,7 +117,7 @@ func (g *Ingester) localProgress(ctx context.Context, p upload.Part, f catalog.F
 	}
 	// The blob is stored here, but its replicas are not confirmed yet. Any part completes such an upload, so ask for the smallest one.
 	// Peers that look for a collector are not told this, so that another node can take over if the replication keeps failing.
-	if g.store.Has(p.Digest) {
+	if g.isStored(key) {
 		progress.Offset = lastBlock(f.Size)
 	}
 	current, admitted := g.senders.acquire(key, p.Package, g.sessions.activeLarge())

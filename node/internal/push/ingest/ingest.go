@@ -54,6 +54,7 @@ type Ingester struct {
 	refuses  func() error
 	sessions *sessionTable
 	senders  senderTable
+	proofs   proofTable
 	parked   *unfinished.Store
 	receipts chan catalog.Receipt
 
@@ -189,7 +190,9 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		cmd.Files, size = nil, 0
 		return nil
 	}
+	var digests []catalog.Digest
 	for _, f := range r.Files {
+		digests = append(digests, f.SHA256)
 		if size += len(f.Path) + len(f.Source) + 160; size > raftfsm.MaxCommandBytes/2 { // JSON may escape a path
 			if err := flush(); err != nil {
 				return out, err
@@ -197,10 +200,12 @@ func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.Add
 		}
 		cmd.Files = append(cmd.Files, raftfsm.FileEntry(f))
 	}
-	err := flush()
-	if err == nil {
-		out.Contended = g.contendedBlobs(ctx, id, out.Lacking)
+	if err := flush(); err != nil {
+		return out, err
 	}
+	out.Contended = g.contendedBlobs(ctx, id, out.Lacking)
+	unproven, err := g.needingProof(id, cmd.LimitedTo, digests)
+	out.Lacking = appendMissing(out.Lacking, unproven)
 	out.TookMS = time.Since(began).Milliseconds()
 	return out, err
 }

@@ -29,6 +29,7 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 	if p.Node != "" && p.Node != g.self {
 		return g.forwardPart(ctx, p, f, body)
 	}
+	p.Prover = g.proverOf(p.Package, p.Digest)
 	key := partKey(p, f)
 	progress, err := g.storePart(ctx, p, f, body)
 	switch {
@@ -45,7 +46,7 @@ func (g *Ingester) AddPart(ctx context.Context, p upload.Part, body []byte) (upl
 // storePart is AddPart on the collecting node.
 func (g *Ingester) storePart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
 	key := partKey(p, f)
-	if _, ok := g.heldReceipt(p.Digest); ok { // another push was faster, so nobody will complete the session
+	if _, ok := g.receiptFor(key); ok { // another push was faster, so nobody will complete the session
 		if s := g.sessions.find(key); s != nil {
 			g.abandonSession(ctx, s)
 		}
@@ -69,7 +70,7 @@ func (g *Ingester) storePart(ctx context.Context, p upload.Part, f catalog.File,
 }
 
 func partKey(p upload.Part, f catalog.File) sessionKey {
-	return sessionKey{digest: p.Digest, length: f.Size, parts: p.Encoding}
+	return sessionKey{digest: p.Digest, length: f.Size, parts: p.Encoding, prover: p.Prover}
 }
 
 // forwardPart sends a part to the member that collects it. It gives up once that member is considered dead, because a machine that

@@ -50,6 +50,25 @@ type sessionKey struct {
 	digest catalog.Digest
 	length int64           // of the raw bytes
 	parts  upload.Encoding // empty unless the blob arrives in parts
+
+	// prover is the only package that may use the session, if it has to send the blob even though that may be stored: see possession.go.
+	prover catalog.PackageID
+}
+
+// blobKey returns the key of the session for an upload that is not in parts.
+func blobKey(u upload.Blob, f catalog.File) sessionKey {
+	return sessionKey{digest: u.Digest, length: f.Size, prover: u.Prover}
+}
+
+// isStored reports whether an upload can be skipped because this node has the blob.
+func (g *Ingester) isStored(key sessionKey) bool { return key.prover == "" && g.store.Has(key.digest) }
+
+// receiptFor is heldReceipt for an upload that can be skipped.
+func (g *Ingester) receiptFor(key sessionKey) (catalog.Receipt, bool) {
+	if key.prover != "" {
+		return catalog.Receipt{}, false
+	}
+	return g.heldReceipt(key.digest)
 }
 
 // isSmall reports whether the blob normally arrives as a single part. Such sessions last for one request. They have their own limit,

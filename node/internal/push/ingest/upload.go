@@ -23,10 +23,12 @@ func (g *Ingester) UploadState(ctx context.Context, u upload.Blob) (upload.State
 	if err != nil {
 		return upload.State{}, err
 	}
-	if r, ok := g.heldReceipt(u.Digest); ok {
+	u.Prover = g.proverOf(u.Package, u.Digest)
+	key := blobKey(u, f)
+	if r, ok := g.receiptFor(key); ok {
 		return upload.State{Offset: r.RawSize, Length: r.RawSize, Receipt: &r}, nil
 	}
-	s := g.sessions.find(sessionKey{digest: u.Digest, length: f.Size})
+	s := g.sessions.find(key)
 	if s == nil {
 		if u.Length > 0 { // the client is about to send this many bytes, so return an error if the disk is full
 			release, err := g.store.Reserve(u.Length)
@@ -90,7 +92,8 @@ func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (c
 	if f.Size == 0 {
 		return catalog.Receipt{}, fmt.Errorf("file %q is empty, so debuggers cannot use it: %w", f.Path, catalog.ErrInvalid)
 	}
-	if r, ok := g.heldReceipt(u.Digest); ok {
+	u.Prover = g.proverOf(u.Package, u.Digest)
+	if r, ok := g.receiptFor(blobKey(u, f)); ok {
 		return r, nil
 	}
 	return g.storeBlob(ctx, u, f, body)
@@ -98,12 +101,13 @@ func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (c
 
 // storeBlob is Upload for a blob of which the cluster has too few copies.
 func (g *Ingester) storeBlob(ctx context.Context, u upload.Blob, f catalog.File, body io.Reader) (catalog.Receipt, error) {
-	if s := g.sessions.find(sessionKey{digest: u.Digest, length: f.Size}); s != nil {
+	key := blobKey(u, f)
+	if s := g.sessions.find(key); s != nil {
 		if err := discardAcked(&u, s.acked(), body); err != nil { // before the lock, because nothing is written
 			return catalog.Receipt{}, err
 		}
 	}
-	s, err := g.lockSession(ctx, sessionKey{digest: u.Digest, length: f.Size})
+	s, err := g.lockSession(ctx, key)
 	if err != nil {
 		return catalog.Receipt{}, err
 	}
@@ -161,7 +165,7 @@ func (g *Ingester) limitPacking(ctx context.Context, work func() error) error {
 
 // receive returns when this node has stored the whole blob. The caller has locked the session.
 func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f catalog.File, body io.Reader) error {
-	if g.store.Has(u.Digest) { // another upload completed it during the wait for the lock
+	if g.isStored(s.sessionKey) { // another upload completed it during the wait for the lock
 		g.endSession(s)
 		return nil
 	}
@@ -225,6 +229,9 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 	if catalog.Digest(info.RawSHA256) != s.digest {
 		return info, fmt.Errorf("file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again: %w",
 			f.Path, info.RawSHA256, s.digest, catalog.ErrInvalid)
+	}
+	if s.prover != "" {
+		g.proofs.add(s.prover, s.digest)
 	}
 	return info, nil
 }

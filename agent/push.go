@@ -69,6 +69,8 @@ type Config struct {
 	// server is tried. 10 ms or more, default 3 s.
 	Probe time.Duration
 
+	Tags catalog.CommitTags // besides the tag label
+
 	collected catalog.SourceReport // see noteSources
 	someLines bool                 // see applySomeLines
 }
@@ -288,7 +290,7 @@ func (p *push) stage(ctx context.Context) error {
 func (p *push) open(ctx context.Context) error {
 	r := api.OpenRequest{
 		IdempotencyKey: rand.Text(), Product: p.cfg.Product, Version: p.cfg.Version,
-		Labels: p.cfg.Labels, Comment: p.cfg.Comment, Policy: p.cfg.Policy.Ref(),
+		Labels: p.cfg.Labels, CommitTags: p.cfg.Tags, Comment: p.cfg.Comment, Policy: p.cfg.Policy.Ref(),
 		Sources: p.cfg.Sources != nil || slices.ContainsFunc(p.cfg.Files, GivenFile.isSource), SourceReport: p.cfg.collected,
 	}
 	p.servers.choose(ctx)

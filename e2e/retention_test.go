@@ -41,6 +41,25 @@ func (s buildShell) want(code int, script string, texts ...string) {
 	}
 }
 
+// TestCommitWithManyTags pushes a release whose commit has hundreds of tags, narrows the patterns, and moves it to another cluster.
+func TestCommitWithManyTags(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "gcc")
+	tooltest.Need(t, "git")
+	sh := buildShell{t, t.TempDir(), newCluster(t, 1, nil).nodes[0].url()}
+	sh.want(0, `git init -q; git -c user.name=dev -c user.email=dev@example.org commit -q --allow-empty -m one
+		{ seq -f 'component-%g/v2.0.0' 600; echo nightly; echo shipped-7; } | sed 's|.*|create refs/tags/& HEAD|' | git update-ref --stdin`)
+	sh.want(0, "build game 57; build demo 57 --tag nightly", "pinned by its tag", "seems unrelated")
+	sh.want(0, "symkeep symstore add /f game-57.so /s $SYMKEEP_SERVER /t legacy /v 1")
+	sh.want(2, "symkeep retention set --pin-tags 'shipped-*, !nightly' --unpin-other-tags", "would unpin 1 package", "demo 57 1 nightly", "!another tag")
+	sh.want(0, "symkeep retention set --pin-tags 'shipped-*, !nightly' --unpin-other-tags --yes; symkeep package show game 57", "its tag shipped-7", "other tags")
+	sh.want(0, "build game 58 --json", `"pin":"pinned by its tag shipped-7"`)
+	sh.want(0, "symkeep fetch --product game --version 57 -o exported")
+
+	sh.server = newCluster(t, 1, nil).nodes[0].url()
+	sh.want(0, "symkeep retention set --pin-tags 'shipped-*'; symkeep import exported; symkeep package show game 57", "pin pinned by its tag shipped-7")
+}
+
 // TestShippedReleasesAreKept protects releases with Git tags, late pins and recorded dependencies.
 func TestShippedReleasesAreKept(t *testing.T) {
 	t.Parallel()

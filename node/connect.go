@@ -103,7 +103,7 @@ func (n *Node) connectReports() {
 		Unconfirmed: n.rows.Unconfirmed, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.fitness.Unfit, Current: current,
 		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
 		Bootstrap: n.founding.Waiting, Founding: n.founding.Incomplete, LocalPorts: n.localPorts(), LargeReleases: n.releases.LargeReleases,
-		RedBuilds: n.releases.CountRed, LocalOnly: n.confinement.Applies,
+		RedBuilds: n.releases.CountRed, KeptFromRules: n.retainer.ShowRetentionTags, LocalOnly: n.confinement.Applies,
 	}
 	cfg.Shares = func() []api.ShareStatus { return n.shares.Status() }
 	if n.certificate != nil {

@@ -9,17 +9,19 @@ import (
 	"symkeep/internal/api/health"
 	"symkeep/node/internal/cluster/duties"
 	"symkeep/node/internal/packages/deletion"
+	"symkeep/node/internal/packages/retention"
 )
 
 // newOffice lists what runs only on the leader. All parts must exist.
 func (n *Node) newOffice() *duties.Office {
 	expirer := deletion.Expirer{Catalog: n.fsm, Cluster: n.leader, SetAlarm: n.alarms.Set, Logger: n.log}
+	patterns := retention.PatternAlarm{Catalog: n.fsm, SetAlarm: n.alarms.Set}
 	return &duties.Office{
 		Name: n.name, DataDir: n.cfg.DataDir, Catalog: n.fsm, Members: n.members, Leader: n.leader, Membership: n.memberChanges,
 		Rows: n.rows, Upgrade: n.upgrade, Logger: n.log,
 		ClusterID: n.ClusterID, NewSettings: n.cfg.Settings, Secure: n.Secure, HasNewKey: n.hasNewKey,
 
-		Watches:   []duties.Duty{n.reporter.RunClocks, n.reporter.RunDeadAlarms},
+		Watches:   []duties.Duty{n.reporter.RunClocks, n.reporter.RunDeadAlarms, patterns.Run},
 		Decisions: []duties.Duty{n.retainer.RunRetention, expirer.Run, n.releases.Lead, n.validator.RestoreKeys, n.backups.Lead},
 		Notify:    n.notifier.Send,
 	}

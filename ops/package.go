@@ -279,6 +279,8 @@ type shown struct {
 	Protection *api.Protection   `json:"protection,omitempty"`
 	FixedBy    catalog.PackageID `json:"fixed_by,omitempty"`
 	Platforms  []string          `json:"platforms,omitempty"`
+
+	catalog.CommitTags
 }
 
 func (r *remote) shown(ctx context.Context, id catalog.PackageID) (shown, error) {
@@ -315,6 +317,7 @@ func newShown(st api.PackageStatus) shown {
 		CommittedAt: rfc3339(st.CommittedAt), VerdictAt: rfc3339(st.VerdictAt), BuiltAt: rfc3339(st.BuiltAt), Origin: st.Origin,
 		UsedAt: rfc3339(st.UsedAt), DeletedAt: rfc3339(st.DeletedAt), Protection: st.Protection, FixedBy: st.Failure.FixedBy, Platforms: st.Platforms,
 	}
+	d.CommitTags = st.CommitTags
 	d.Findings = append(d.Findings, st.Findings...)
 	return d
 }
@@ -345,6 +348,7 @@ func (d shown) writeHead(w io.Writer) error {
 	for _, k := range slices.Sorted(maps.Keys(d.Labels)) {
 		rows = append(rows, []string{"label", k + "=" + d.Labels[k]})
 	}
+	rows = append(rows, []string{"other tags", render.FirstOf(d.OtherTags, 20)})
 	rows = append(rows, lostRows(d.Files)...)
 	var filled [][]string
 	for _, r := range rows {

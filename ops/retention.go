@@ -29,7 +29,8 @@ const retentionHelp = "A rule consists of filters and limits, such as \"product=
 	"Packages with the same version and commit count as one build. A package is never deleted if it is\n" +
 	"pinned, is part of a pinned release, contains a file that a kept package needs, or matches no\n" +
 	"rule. Imports and system libraries are deleted only by rules with imported=yes or product=system.\n" +
-	"Every Git tag pins a release, unless you set --pin-tags. Changing the patterns unpins nothing."
+	"Every Git tag pins a release, unless you set --pin-tags. There, * is the only wildcard, and a\n" +
+	"pattern that starts with ! excludes tags. Changing the patterns unpins nothing."
 
 const exampleRules = `"version=*nightly* last=10 days=30"`
 
@@ -72,9 +73,12 @@ func printRetention(env Env, json bool, v api.Retention) error {
 	}
 	lines = append(lines, render.Rounds(v.RetentionRounds)...)
 	if v.Paused {
-		lines = append(lines, render.RetentionPaused+": "+render.ResumeRetention)
+		lines = append(lines, render.RetentionPause(v.InvalidPinTags))
 	}
 	_, err := fmt.Fprintln(env.Stdout, strings.Join(lines, "\n"))
+	if err == nil && v.Unpinned != nil {
+		err = writeUnpinned(env.Stdout, v.Unpinned.Versions)
+	}
 	if err != nil || v.Forecast == nil {
 		return err
 	}
@@ -93,6 +97,31 @@ func taggedText(t api.TaggedPackages) string {
 		text += " and " + render.Number(more) + " more"
 	}
 	return text
+}
+
+// writeUnpinned lists every version, because a single release may be among thousands of nightlies.
+func writeUnpinned(w io.Writer, versions []api.UnpinnedVersion) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	rows := [][]string{{"PRODUCT", "VERSION", "PACKAGES", "TAGS", ""}}
+	doubtful := 0
+	for _, v := range versions {
+		note := ""
+		if v.MayHaveOtherTag {
+			note = "may have had another tag"
+			doubtful++
+		}
+		rows = append(rows, []string{v.Product, v.Version, render.Number(v.Packages), strings.Join(v.Tags, ", "), note})
+	}
+	fmt.Fprintln(w)
+	if err := render.Table(w, rows); err != nil || doubtful == 0 {
+		return err
+	}
+	fmt.Fprintln(w)
+	render.Wrap(w, "", fmt.Sprintf("The pushes of %s did not record all the tags of their commits. If such a version is a release, keep it with "+
+		"`symkeep package pin PRODUCT VERSION`.", render.Count(doubtful, "version")))
+	return nil
 }
 
 // writeForecast prints what will expire later, and the losses of each product.
@@ -127,8 +156,8 @@ type retentionFlags struct {
 }
 
 func (f *retentionFlags) add(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "always keep packages whose Git tag matches one of these `PATTERNS`; pass \"\" for none (default *)")
-	c.Flags().BoolVar(&f.unpinOtherTags, "unpin-other-tags", false, "unpin the stored packages whose tags match neither v* nor --pin-tags")
+	c.Flags().StringSliceVar(&f.pinTags, "pin-tags", nil, "always keep packages with a Git tag that matches these `PATTERNS`; pass \"\" for none (default *)")
+	c.Flags().BoolVar(&f.unpinOtherTags, "unpin-other-tags", false, "unpin the stored packages whose tags are excluded, or match neither v* nor --pin-tags")
 	c.Flags().SetAnnotation("unpin-other-tags", OnlyTyped, nil)
 }
 
@@ -235,7 +264,9 @@ func showPreview(ctx context.Context, env Env, r *remote, req api.RetentionReque
 		return err
 	}
 	defer func() {
-		if v.Paused {
+		if len(v.InvalidPinTags) > 0 {
+			render.Wrap(env.Stderr, "note: ", render.RetentionPause(v.InvalidPinTags))
+		} else if v.Paused {
 			render.Wrap(env.Stderr, "note: ", render.RetentionPaused+": nothing is deleted until you save the rules again")
 		}
 		printWarnings(env, v.Retention)
@@ -249,6 +280,9 @@ func showPreview(ctx context.Context, env Env, r *remote, req api.RetentionReque
 func writePreview(w io.Writer, v api.RetentionPreview) error {
 	if v.Unpinned != nil {
 		render.Wrap(w, "", "This would unpin "+taggedText(*v.Unpinned)+".")
+		if err := writeUnpinned(w, v.Unpinned.Versions); err != nil {
+			return err
+		}
 		fmt.Fprintln(w)
 	}
 	counts := [][]string{{"RULE", "KEEP", "DELETE"}}

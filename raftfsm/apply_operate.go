@@ -32,11 +32,22 @@ func (c ChangeSettings) appliedTo(next catalog.Settings) (catalog.Settings, erro
 	set(&next.NotifyRules, c.NotifyRules)
 	set(&next.Retention, c.Retention)
 	set(&next.PinTags, c.PinTags)
+	if c.ExcludedTags != nil {
+		next.PinTags, next.ExcludedTags = nilIfEmpty(next.PinTags), nilIfEmpty(*c.ExcludedTags)
+	}
 	set(&next.IgnoredModules, c.IgnoredModules)
 	if c.Policy != nil {
 		next.Policy = c.Policy.Ref()
 	}
 	return next, next.Validate()
+}
+
+// nilIfEmpty returns a list as the catalog returns it after storing it.
+func nilIfEmpty(list []string) []string {
+	if len(list) == 0 {
+		return nil
+	}
+	return list
 }
 
 func set[T any](field *T, value *T) {

@@ -28,7 +28,7 @@ func (c OpenPackage) apply(s *state) (any, error) {
 		ID: c.ID, IdempotencyKey: c.IdempotencyKey, Product: c.Product, Version: c.Version, Labels: c.Labels,
 		Comment: c.Comment, State: catalog.StateOpen, OpenedIndex: s.index, OpenedAt: c.At,
 		Lease: s.head.Clock + catalog.ClusterTime(c.LeaseMillis), Policy: catalog.PolicyOf(c.Policy).Ref(), Origin: c.Origin,
-		Sources: c.Sources, Incoming: c.Incoming,
+		Sources: c.Sources, Incoming: c.Incoming, CommitTags: c.CommitTags,
 	}}
 	s.putPackage(r)
 	s.emitPackage(PackageOpened, r.ID)
@@ -57,6 +57,9 @@ func (c OpenPackage) check(s *state) error {
 		}
 	}
 	if err := c.Sources.Validate(); err != nil {
+		return fmt.Errorf("package %s: %w", c.ID, err)
+	}
+	if err := catalog.CheckOtherTags(c.Labels[catalog.LabelTag], c.OtherTags); err != nil {
 		return fmt.Errorf("package %s: %w", c.ID, err)
 	}
 	labels := catalog.CountLabels(c.Labels)

@@ -25,6 +25,22 @@ type ChangeSettings struct {
 
 	Retention *[]catalog.RetentionRule `json:"retention,omitempty"`
 	PinTags   *[]string                `json:"pin_tags,omitempty"`
+
+	// ExcludedTags needs level 21. If it is set, an empty PinTags restores the default patterns.
+	ExcludedTags *[]string `json:"excluded_tags,omitempty"`
+}
+
+func (c ChangeSettings) needsRaise() bool { return c.ExcludedTags != nil }
+
+// SetPinTags makes the command replace the tag patterns and exclusions of old with those of next.
+func (c *ChangeSettings) SetPinTags(old, next catalog.Settings) {
+	switch {
+	case len(old.ExcludedTags)+len(next.ExcludedTags) > 0:
+		c.PinTags = new(append([]string{}, next.PinTags...)) // null would mean no change
+		c.ExcludedTags = new(append([]string{}, next.ExcludedTags...))
+	case next.PinTags != nil:
+		c.PinTags = &next.PinTags
+	}
 }
 
 // ApplyLayout changes weights and the number of replicas. It is refused with

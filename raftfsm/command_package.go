@@ -26,7 +26,11 @@ type OpenPackage struct {
 
 	Sources  catalog.SourceReport `json:"source_report,omitzero"` // level 20
 	Incoming bool                 `json:"incoming,omitempty"`     // as in catalog.Package; level 20
+
+	catalog.CommitTags // level 21
 }
+
+func (c OpenPackage) needsRaise() bool { return len(c.OtherTags) > 0 || c.TagsComplete }
 
 // AddFiles lists files First, First+1 and so on of an open package and takes a
 // reference on each blob. Rows that are listed already must be the same, else

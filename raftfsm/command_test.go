@@ -170,6 +170,7 @@ func TestCommandGolden(t *testing.T) {
 		"-level19-builds":    samplesBuildRecords,
 		"-level20":           {sampleUpdateOwner},
 		"-level20-upstreams": {raftfsm.ChangePublicNames{Add: []string{"nvoglv64"}, Remove: []string{"app"}}},
+		"-level21-tags":      samplesTags,
 		"-level20-settings":  {sampleReplaceSettings},
 		"-level20-pushes":    samplesUnfinished,
 		"-level20-releases":  samplesInheritance,

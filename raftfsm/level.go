@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"fmt"
+	"slices"
 
 	"symkeep/internal/catalog"
 )
@@ -56,6 +57,15 @@ func precedesRaise(c Command) bool {
 		return !c.Member.Share // older releases cannot decode the field
 	}
 	return false
+}
+
+func (c CreateCluster) needsRaise() bool { return hasExclusions(c.Settings) }
+
+func (c PutSettings) needsRaise() bool { return hasExclusions(c.Settings) }
+
+func hasExclusions(s catalog.Settings) bool {
+	isNarrowed := func(f catalog.FormerPinTag) bool { return len(f.Excluded) > 0 }
+	return len(s.ExcludedTags) > 0 || slices.ContainsFunc(s.FormerPinTags, isNarrowed)
 }
 
 // withNewFields is a command that is new in MaxFeature, or has fields that are.

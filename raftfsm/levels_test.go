@@ -197,6 +197,10 @@ func (f replicatedField) name() string { return f.owner + "." + f.Name }
 
 func (f replicatedField) isAlwaysWritten() bool {
 	tag := f.Tag.Get("json")
+	if f.Anonymous && tag == "" { // its fields are written in its place
+		isWritten := func(inner reflect.StructField) bool { return replicatedField{inner, f.Type.String()}.isAlwaysWritten() }
+		return slices.ContainsFunc(slices.Collect(f.Type.Fields()), isWritten)
+	}
 	omitted := strings.Contains(tag, ",omitzero") || (strings.Contains(tag, ",omitempty") && f.Type.Kind() != reflect.Struct)
 	return f.owner != "" && !omitted
 }

@@ -65,14 +65,17 @@ func (c PinCommit) apply(s *state) (any, error) {
 	return nil, nil
 }
 
-// UnpinOtherTags ends the pins of the former tag patterns, except for catalog.VersionTags. It is rejected with ErrConflict unless the
-// current patterns are PinTags. Level 20.
+// UnpinOtherTags ends the pins of the former tag patterns, except for catalog.VersionTags that are not excluded. It is rejected with
+// ErrConflict unless the current patterns are PinTags and ExcludedTags. Level 20.
 type UnpinOtherTags struct {
-	PinTags []string `json:"pin_tags"`
+	PinTags      []string `json:"pin_tags"`
+	ExcludedTags []string `json:"excluded_tags,omitempty"` // level 21
 }
 
+func (c UnpinOtherTags) needsRaise() bool { return len(c.ExcludedTags) > 0 }
+
 func (c UnpinOtherTags) apply(s *state) (any, error) {
-	if !slices.Equal(c.PinTags, s.head.Settings.PinPatterns()) {
+	if !slices.Equal(c.PinTags, s.head.Settings.PinPatterns()) || !slices.Equal(c.ExcludedTags, s.head.Settings.ExcludedTags) {
 		return nil, fmt.Errorf("nothing was unpinned, because the tag patterns have changed: %w", catalog.ErrConflict)
 	}
 	s.head.Settings = s.head.Settings.WithoutOtherFormerTags()

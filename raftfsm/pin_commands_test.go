@@ -26,6 +26,12 @@ var samplesBuildRecords = []raftfsm.Command{
 	raftfsm.ForgetDependencies{Product: "game", Version: "1.0", Seen: 7, Checks: []string{"0123456789abcdef"}},
 }
 
+var samplesTags = []raftfsm.Command{
+	raftfsm.OpenPackage{ID: pkg(1), Labels: map[string]string{"tag": "v1"}, At: at, CommitTags: catalog.CommitTags{OtherTags: []string{"stable"}, TagsComplete: true}},
+	raftfsm.ChangeSettings{PinTags: &[]string{}, ExcludedTags: &[]string{"*nightly*"}},
+	raftfsm.UnpinOtherTags{PinTags: []string{"*"}, ExcludedTags: []string{"*nightly*"}},
+}
+
 var samplesInheritance = []raftfsm.Command{
 	raftfsm.UnpinOtherTags{PinTags: []string{"release-*"}},
 	raftfsm.DetachRecords{Product: "game", Version: "1.0", Seen: 7, Checks: []string{"0123456789abcdef"}, OfVersion: true},

@@ -24,6 +24,8 @@ type ReplaceSettings struct {
 	Bucket      *SetBucket         `json:"bucket,omitempty"`
 }
 
+func (c ReplaceSettings) needsRaise() bool { return c.Settings.needsRaise() }
+
 func (c ReplaceSettings) apply(s *state) (any, error) {
 	settings, err := c.Settings.appliedTo(s.head.Clone().Settings)
 	if err != nil {

@@ -34,7 +34,8 @@ type ClusterStatus struct {
 	Nodes      []NodeStatus      `json:"nodes"`
 	Upstreams  []upstream.State  `json:"upstreams,omitempty"` // they do not count for Healthy
 
-	RetentionPaused bool `json:"retention_paused,omitempty"` // see Retention.Paused
+	RetentionPaused bool     `json:"retention_paused,omitempty"` // see Retention.Paused
+	InvalidPinTags  []string `json:"invalid_pin_tags,omitempty"` // stored tag patterns that no Git tag can match, which pause retention
 
 	// Replicating means that the cluster is not healthy only because nodes are fetching replicas, as they do after every push.
 	Replicating bool `json:"replicating,omitempty"`

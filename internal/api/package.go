@@ -21,6 +21,8 @@ type OpenRequest struct {
 	Sources        bool              `json:"sources,omitempty"` // some files will be source files; refused where the cluster cannot keep those
 
 	SourceReport catalog.SourceReport `json:"source_report,omitzero"`
+
+	catalog.CommitTags // the most important first, because the cluster may not store all of them
 }
 
 // OpenResponse answers an OpenRequest.

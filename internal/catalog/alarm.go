@@ -41,6 +41,8 @@ const (
 	AlarmNotBackingUp      AlarmCode = "not-backing-up"     // backups have stopped, and some pushes are in no backup; the leader raises it
 	AlarmRestoreIncomplete AlarmCode = "restore-incomplete" // --restore-from could not restore everything
 
+	AlarmPinTags AlarmCode = "pin-tags-invalid" // a stored tag pattern cannot match any tag, so retention is paused; the leader raises it
+
 	AlarmNotifyFailing AlarmCode = "notify-failing" // a receiver of notifications accepts nothing; the leader raises it
 
 	AlarmReleaseDeleted     AlarmCode = "release-files-deleted" // a pinned release needs a package in the trash; the leader raises it
@@ -60,5 +62,5 @@ func (c AlarmCode) IsTemporary() bool { return slices.Contains(TemporaryAlarms, 
 // TemporaryAlarms are the codes for which IsTemporary is true.
 var TemporaryAlarms = []AlarmCode{
 	AlarmDiskSlow, AlarmDiskFull, AlarmDiskHung, AlarmNotifySetup, AlarmBackupOld, AlarmBucket, AlarmShare, AlarmMemory,
-	AlarmReleaseDeleted, AlarmNotBackingUp, AlarmDirectoryBackupOld, AlarmNotifyFailing, AlarmBackupDiskLow,
+	AlarmReleaseDeleted, AlarmNotBackingUp, AlarmDirectoryBackupOld, AlarmNotifyFailing, AlarmPinTags, AlarmBackupDiskLow,
 }

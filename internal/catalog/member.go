@@ -77,6 +77,8 @@ type Settings struct {
 	Retention []RetentionRule `json:"retention,omitempty"` // how long packages are kept; since feature level 7
 	PinTags   []string        `json:"pin_tags,omitempty"`  // patterns of Git tags whose packages are pinned; nil means DefaultPinTags
 
+	ExcludedTags []string `json:"excluded_tags,omitempty"` // patterns of Git tags that do not pin, even if they match PinTags; since feature level 21
+
 	FormerPinTags []FormerPinTag `json:"former_pin_tags,omitempty"` // maintained by the state machine; since feature level 17
 	NewReceivers  []NewReceiver  `json:"new_receivers,omitempty"`   // likewise; since feature level 20
 }
@@ -128,7 +130,7 @@ func (s Settings) Validate() error {
 	if err := checkIgnoredModules(s.IgnoredModules); err != nil {
 		bad = append(bad, err.Error())
 	}
-	if err := checkRetention(s.Retention, s.PinTags); err != nil {
+	if err := checkRetention(s.Retention, slices.Concat(s.PinTags, s.ExcludedTags)); err != nil {
 		bad = append(bad, err.Error())
 	}
 	if len(bad) > 0 {

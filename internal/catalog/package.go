@@ -144,6 +144,7 @@ type Package struct {
 	Product        string            `json:"product"`
 	Version        string            `json:"version"`
 	Labels         map[string]string `json:"labels,omitempty"`
+	CommitTags                       // in front of State, where searches look for words
 	Comment        string            `json:"comment,omitempty"`
 	State          State             `json:"state"`
 	Previous       State             `json:"previous,omitempty"` // of a trashed package: what undelete restores

@@ -133,6 +133,9 @@ func (s Settings) RetentionSum() string {
 		}
 	}
 	fmt.Fprintf(h, "%q", s.PinTags)
+	if len(s.ExcludedTags) > 0 {
+		fmt.Fprintf(h, "- %q", s.ExcludedTags)
+	}
 	return fmt.Sprintf("%x", h.Sum(nil)[:8])
 }
 

@@ -126,6 +126,12 @@ var advice = map[catalog.AlarmCode][]string{
 		"the files again. To list the packages in the trash:",
 		"  symkeep package list --state deleted --server URL",
 	},
+	catalog.AlarmPinTags: {
+		"Releases that this pattern was meant for are not pinned. Until you correct it, nothing",
+		"expires, not even from the trash. The alarm then clears automatically, and the new",
+		"patterns also pin the stored packages. To see whether releases were deleted earlier:",
+		"  symkeep package list --state deleted --server URL",
+	},
 	catalog.AlarmRestoreIncomplete: {
 		"The node started with --restore-from, but could not restore everything. Push the",
 		"missing builds again. If purged packages have reappeared, purge them again. This alarm",

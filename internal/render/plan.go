@@ -154,6 +154,14 @@ const (
 	ResumeRetention = "repeat them, check `symkeep retention preview`, and save the rules again with `symkeep retention set` or on the Retention page"
 )
 
+// RetentionPause says why retention is paused, and what to do about it. Without invalid tag patterns, the cause is a restore or a recovery.
+func RetentionPause(invalidPinTags []string) string {
+	if len(invalidPinTags) == 0 {
+		return RetentionPaused + ": " + ResumeRetention
+	}
+	return InvalidPinTags(invalidPinTags) + ": " + CorrectPinTags
+}
+
 // Rounds returns a line about the last round of retention, and one about the next round, as far as they are known.
 func Rounds(r catalog.RetentionRounds) (lines []string) {
 	if !r.Last.IsZero() {

@@ -98,11 +98,11 @@ func (u *UI) overview(r request) (*Page, error) {
 	}
 	switch t, err := tags(waitCtx); {
 	case err != nil:
-		v.Attention.addUnknown("the pinned tags", err)
+		v.Attention.addUnknown("the packages that retention keeps", err)
 	case t == nil:
 		v.Checking = true
-	case t.Other != nil:
-		v.Attention.OtherTags = sentence(render.OtherTags(*t.Other))
+	case t.Kept != nil:
+		v.Attention.Kept = sentence(render.KeptNotice(*t.Kept))
 	}
 	if mail, err := u.api.Mail(r.Context()); err != nil {
 		v.Attention.addUnknown("the alarm recipients", err)

@@ -23,7 +23,7 @@ type attention struct {
 	MoreMisses      bool
 	NoRecipient     bool     // of alarms
 	OpenAccess      string   // problem and remedy if the API undoes the tokens of debuggers
-	OtherTags       string   // problem and remedy if tags other than v* keep much from retention
+	Kept            string   // problem and remedy if tags or dependencies keep much from retention
 	Unknown         []string // says which of these parts may be incomplete
 }
 
@@ -37,7 +37,7 @@ type ownMiss struct {
 // Any reports whether something needs attention.
 func (a attention) Any() bool {
 	return len(a.Problems)+len(a.Failures.Packages)+len(a.Failures.Releases)+len(a.Misses)+len(a.Unknown) > 0 || a.NoRecipient || a.OpenAccess != "" ||
-		a.OtherTags != "" || a.Backup.Do != "" || a.Backup.Restore != nil
+		a.Kept != "" || a.Backup.Do != "" || a.Backup.Restore != nil
 }
 
 // NewFailures returns the failures that the page shows at once.

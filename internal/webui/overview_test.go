@@ -28,7 +28,9 @@ func TestAttention(t *testing.T) {
 		answer any
 		want   []string
 	}{
-		{"cluster/retention/tags", api.RetentionTags{Other: &api.TaggedPackages{Packages: 30, Tags: []string{evil}}}, []string{"keep 30 packages", "--unpin-other-tags"}},
+		{"cluster/retention/tags", api.RetentionTags{Kept: &api.KeptPackages{Packages: 60, Causes: []api.KeptCause{
+			{Kind: api.KeptByNightlyTags, Packages: 30, Tag: evil}, {Kind: api.KeptByInheritedChecks, Packages: 30, Product: "shop", Version: evil},
+		}}}, []string{"cannot delete 60 packages", "--unpin-other-tags", "--withdraw-inherited"}},
 		{"releases/failures", api.UnfixedFailures{Packages: slices.Repeat([]api.Failed{failed}, 7)}, []string{pagePath + `">shop`, "windows-x64", "failed with PDB-TRUNC in ", "2 more"}},
 		{"releases/failures", &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeUnavailable, Message: "no leader"}, []string{"cannot list the failed packages"}},
 		{"missing", api.MissingSymbols{Missing: []api.MissingSymbol{{Module: "pay.pdb", Own: true, Count: 3}, {Module: "ntdll.pdb"}}}, []string{"pay.pdb", "3 requests", "!ntdll"}},

@@ -40,6 +40,23 @@ func (v *retentionView) Later() string {
 	return strings.Join(render.LaterExpiry(*v.Forecast), " ")
 }
 
+// PauseText explains a pause.
+func (v *retentionView) PauseText() string { return sentence(render.RetentionPause(v.InvalidPinTags)) }
+
+// PinningTags returns the patterns of the tags that pin.
+func (v *retentionView) PinningTags() []string {
+	if v.RetentionPreview == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(v.PinTags), catalog.IsTagExclusion)
+}
+
+// ExcludedTags returns the patterns of the tags that do not pin although they match PinningTags.
+func (v *retentionView) ExcludedTags() []string {
+	active := slices.DeleteFunc(slices.Clone(v.PinTags), func(entry string) bool { return slices.Contains(v.InactivePinTags, entry) })
+	return catalog.Settings{}.WithPinTagList(active).ExcludedTags
+}
+
 // Form returns the numbered rows, and an empty row for a new rule.
 func (v *retentionView) Form() []ruleRow {
 	rows := slices.Clone(v.Rows)

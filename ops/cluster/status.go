@@ -218,7 +218,7 @@ func unusual(st api.ClusterStatus) (lines []string) {
 		lines = append(lines, fmt.Sprintf("garbage collection is paused for another %s", spanMS(st.Frozen)))
 	}
 	if st.RetentionPaused {
-		lines = append(lines, render.RetentionPaused+": "+render.ResumeRetention)
+		lines = append(lines, render.RetentionPause(st.InvalidPinTags))
 	}
 	return lines
 }

@@ -87,7 +87,7 @@ func (r *run) configure(ctx context.Context, o options) (cfg agent.Config, found
 	cfg.Product, cfg.Comment = o.product, o.comment
 	cfg.Version = cmp.Or(strings.TrimSpace(o.version), r.env.Now().Format(time.DateTime)) // packages need one
 	r.client = api.ClientInfoOf(ctx)
-	push := pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &r.servers, Client: &r.client, Stderr: r.env.Stderr}
+	push := pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &r.servers, Client: &r.client, Tags: &cfg.Tags, Stderr: r.env.Stderr}
 	if push.Labels, err = ops.Labels(r.labelFlags); err != nil {
 		return cfg, 0, err
 	}

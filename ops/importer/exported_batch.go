@@ -26,7 +26,7 @@ func (im *importer) exportedBatch(ctx context.Context, c exported.Contents) (*ba
 	labels[catalog.LabelTransaction] += partialSuffix(c)
 
 	// The API accepts names that a push trims or rejects.
-	b := &batch{store: topStore, transaction: id, exported: true, unpacked: true, comment: c.Comment, labels: labels}
+	b := &batch{store: topStore, transaction: id, exported: true, unpacked: true, comment: c.Comment, labels: labels, tags: c.CommitTags}
 	b.product = cmp.Or(strings.TrimSpace(c.Product), im.product)
 	b.version = cmp.Or(strings.TrimSpace(c.Version), built)
 	if b.product != c.Product || b.version != c.Version {

@@ -29,6 +29,7 @@ type batch struct {
 	version     string
 	comment     string
 	labels      map[string]string
+	tags        catalog.CommitTags // of an exported package
 	files       []*file
 
 	garbledSeries string // see pass.garbledSeries
@@ -138,6 +139,7 @@ func (im *importer) push(ctx context.Context, dir *extract.Dir, b *batch, files 
 	cfg := agent.DefaultConfig()
 	cfg.SkipIgnored = true
 	cfg.Product, cfg.Version, cfg.Labels, cfg.Comment = b.product, b.version, b.labels, clean(b.comment, catalog.MaxComment)
+	cfg.Tags = b.tags
 	cfg.LeaveOut, cfg.Policy = true, tolerant()
 	var err error
 	if cfg.Files, err = im.given(dir, b, files); err != nil {

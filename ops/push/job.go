@@ -53,7 +53,7 @@ func CILabels(lookup func(string) (string, bool)) func(context.Context, pushinfo
 		labels := map[string]string{}
 		addJobLabels(labels, job)
 		maps.Copy(labels, push.Labels)
-		addGitTag(ctx, labels, push, lookup)
+		*push.Tags = addGitTag(ctx, labels, push, lookup)
 		addUnlabeled(ctx, push.Client, push.Product, labels, lookup)
 		return labels
 	}

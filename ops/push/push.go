@@ -3,6 +3,7 @@
 package push
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,9 +58,9 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 			"In GitHub Actions, GitLab CI, Azure Pipelines, Jenkins, TeamCity and Buildkite, the branch, tag,\n" +
 			"commit and pr labels are detected automatically. You can override them with --branch, --tag and\n" +
 			"--label. In GitHub Actions and Azure Pipelines, findings also appear as annotations.\n\n" +
-			"If neither a flag nor the CI system provides a tag, the Git tag of HEAD is used, except for pull\n" +
-			"requests and the system product. By default, every tag pins the package, which protects it\n" +
-			"from deletion. Pass --label tag= to push without a tag.\n\n" +
+			"The package records all Git tags of HEAD, except for pull requests and the system product. By\n" +
+			"default, any tag pins the package, which protects it from deletion. --tag replaces all these\n" +
+			"tags, and --label tag= pushes without any.\n\n" +
 			requireHelp + "\n\n" + excludeHelp + "\n\n" + sourcesHelp + "\n\n" + sourceIndexHelp,
 		Example: "  symkeep push --server https://symbols.example.org --product app --version 1.2.3 build/\n" +
 			"  symkeep push --product app --version 1.2.3 --require lines build/\n" +
@@ -74,6 +75,7 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 			if cfg.Labels, err = labels.parse(); err != nil {
 				return err
 			}
+			pending := pushinfo.Push{Labels: maps.Clone(cfg.Labels), Product: cfg.Product, Version: cfg.Version, Servers: &servers, Stderr: out.guard(env).Stderr}
 			job := CIJob(lookup)
 			job.FindHead(cmd.Context(), ops.Getenv(lookup))
 			job.FindAuthor(cmd.Context())
@@ -91,7 +93,7 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err
 			}
-			addGitTag(cmd.Context(), cfg.Labels, pushinfo.Push{Product: cfg.Product, Version: cfg.Version, Servers: &servers, Stderr: out.guard(env).Stderr}, lookup)
+			cfg.Tags = addGitTag(cmd.Context(), cfg.Labels, pending, lookup)
 			out.product, out.version = cfg.Product, cfg.Version
 			return out.show(env, func(r agent.Reporter) (api.Result, error) {
 				if sources.indexesServer() {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os/exec"
 	"slices"
 	"strings"
@@ -14,56 +15,54 @@ import (
 	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/sys/numbering"
 	"symkeep/ops"
 	"symkeep/ops/push/ci"
 )
 
-// addGitTag labels a push with the Git tag of HEAD, unless a flag or the CI system has already set that label. It deliberately
-// adds no label for the branch or commit, because existing retention rules would start to match them.
-func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push, lookup func(string) (string, bool)) {
-	_, hasTag := labels[catalog.LabelTag]
+// maxSentTagBytes keeps the request that opens a package below the servers' limit, however many tags a commit has.
+const maxSentTagBytes = 256 << 10
+
+// addGitTag chooses the tag label of a push from the tags that the CI system and Git report, and returns the rest. A tag on the command
+// line replaces them all. It deliberately adds no label for the branch or commit, because existing retention rules would start to
+// match them.
+func addGitTag(ctx context.Context, labels map[string]string, push pushinfo.Push, lookup func(string) (string, bool)) catalog.CommitTags {
+	if given, isGiven := push.Labels[catalog.LabelTag]; isGiven {
+		return catalog.CommitTags{TagsComplete: given != ""}
+	}
 	isPullRequest := labels[catalog.LabelChange] != "" || ci.IsPullRequest(ops.Getenv(lookup))
 	product := strings.TrimSpace(push.Product)
-	if hasTag || isPullRequest || product == catalog.SystemProduct {
-		return
+	if isPullRequest || product == catalog.SystemProduct {
+		return catalog.CommitTags{}
 	}
-	version := catalog.VersionKey(product, strings.TrimSpace(push.Version))
-	namesVersion := func(tag string) bool { return tag != "" && catalog.VersionKey(product, tag) == version }
-	if ref := ci.RunRef(ops.Getenv(lookup)); namesVersion(ref) {
-		addJobLabels(labels, ci.Job{Tag: ref})
-		return
+	build := taggedBuild{product: product, version: catalog.VersionKey(product, strings.TrimSpace(push.Version)), jobTag: labels[catalog.LabelTag]}
+	if ref := ci.RunRef(ops.Getenv(lookup)); build.jobTag == "" && build.isNamedBy(ref) {
+		build.jobTag = ref
 	}
-	tags := ci.HeadTags(ctx)
-	if len(tags) == 0 {
+	ofHead := ci.HeadTags(ctx)
+	if len(ofHead) == 0 && build.jobTag == "" {
 		warnIfUnreadable(ctx, push.Stderr, CIJob(lookup))
-		return
 	}
-	isRelated := func(tag string) bool { return numbering.IsTagFor(catalog.VersionKey(product, tag), version) }
-	var pinning []string
-	if len(tags) > 1 || !isRelated(tags[0]) {
-		pinning = pinningTags(ctx, tags, push.Servers)
+	found := catalog.CommitTags{OtherTags: append([]string{build.jobTag}, ofHead...), TagsComplete: len(ofHead) > 0}
+	tags := catalog.FitTags("", found, math.MaxInt)
+	if len(tags.OtherTags) == 0 {
+		return catalog.CommitTags{}
 	}
-	if len(pinning) > 0 { // a package stores only one tag, and a tag such as "latest" must not cost a release its pin
-		tags = pinning
+	if len(tags.OtherTags) > 1 || build.relationOf(tags.OtherTags[0]) == unrelated {
+		build.settings = pinSettings(ctx, push.Servers)
 	}
-	slices.SortStableFunc(tags, versionTagsFirst) // they keep their pins when an operator unpins the other tags
-	tag := tags[max(0, slices.IndexFunc(tags, namesVersion))]
-	if len(pinning) > 0 && !slices.ContainsFunc(tags, isRelated) {
-		render.Wrap(push.Stderr, "warning: ", fmt.Sprintf("the Git tag %s of the current directory pins this push, but seems unrelated to version %s; "+
-			"if it is not this build's tag, push with `--label tag=`", tag, push.Version))
-	}
-	addJobLabels(labels, ci.Job{Tag: tag})
-}
+	slices.SortStableFunc(tags.OtherTags, build.compare)
 
-func versionTagsFirst(a, b string) int {
-	switch {
-	case catalog.IsVersionTag(a) == catalog.IsVersionTag(b):
-		return 0
-	case catalog.IsVersionTag(a):
-		return -1
+	label := tags.OtherTags[0]
+	delete(labels, catalog.LabelTag)
+	addJobLabels(labels, ci.Job{Tag: label})
+	if labels[catalog.LabelTag] == "" { // there are too many labels
+		return catalog.CommitTags{}
 	}
-	return 1
+	if build.settings.PinsTag(label) && build.relationOf(label) == unrelated {
+		render.Wrap(push.Stderr, "warning: ", fmt.Sprintf("the Git tag %s of the current directory pins this push, but seems unrelated to version %s; "+
+			"if it is not this build's tag, push with `--label tag=`", label, push.Version))
+	}
+	return catalog.FitTags(label, tags, maxSentTagBytes)
 }
 
 // warnIfUnreadable warns that a release may stay unpinned, because Git cannot read the checkout.
@@ -93,14 +92,15 @@ func addUnlabeled(ctx context.Context, client *api.ClientInfo, product string, l
 	}
 }
 
-// pinningTags returns those tags that pin a package in this cluster.
-func pinningTags(ctx context.Context, tags []string, servers pushinfo.Servers) []string {
-	var settings catalog.Settings
+// pinSettings returns settings with the tag patterns of the cluster.
+func pinSettings(ctx context.Context, servers pushinfo.Servers) (settings catalog.Settings) {
 	// If no server responds, the default patterns apply, and the push itself reports the problem.
 	_ = servers.Try(ctx, 10*time.Second, func(ctx context.Context, c *api.Client) (bool, error) {
 		retention, err := c.Retention(ctx)
-		settings.PinTags = retention.PinTags
+		if err == nil {
+			settings = settings.WithPinTagList(retention.PinTags)
+		}
 		return true, err
 	})
-	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return !settings.PinsTag(tag) })
+	return settings
 }

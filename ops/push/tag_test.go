@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/api/pushinfo"
+	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/tooltest"
 	"symkeep/ops"
 )
@@ -39,6 +40,13 @@ func TestGitTagFallback(t *testing.T) {
 		}
 		stderr.Reset()
 	}
+	var others catalog.CommitTags
+	wantOthers := func(want string, complete bool) {
+		t.Helper()
+		if got := strings.Join(others.OtherTags, " "); got != want || others.TagsComplete != complete {
+			t.Errorf("other tags = %q, complete: %t, want %q, %t", got, others.TagsComplete, want, complete)
+		}
+	}
 	check := func(product, version, labels, env, want string) {
 		t.Helper()
 		got := pairs(labels)
@@ -47,7 +55,7 @@ func TestGitTagFallback(t *testing.T) {
 			return value, ok
 		}
 		addJobLabels(got, CIJob(lookup))
-		addGitTag(t.Context(), got, pushinfo.Push{Product: product, Version: version, Servers: &ops.Servers{}, Stderr: &stderr}, lookup)
+		others = addGitTag(t.Context(), got, pushinfo.Push{Labels: pairs(labels), Product: product, Version: version, Servers: &ops.Servers{}, Stderr: &stderr}, lookup)
 		if !maps.Equal(got, pairs(want)) {
 			t.Errorf("%s %s with labels %q and environment %q = %v, want %q", product, version, labels, env, got, want)
 		}
@@ -59,10 +67,15 @@ func TestGitTagFallback(t *testing.T) {
 	check("app", "1.0", "", "", "tag=v1.0")
 	check("app", "1.0", "", "GITHUB_ACTIONS=true GITHUB_REF=refs/heads/main", "branch=main tag=v1.0")
 	check("app", "1.0", "", "GITHUB_ACTIONS=true GITHUB_REF=refs/tags/beta", "tag=beta")
-	check("app", "1.0", "tag=mine", "", "tag=mine")
+	wantOthers("v1.0", true)
+	check("app", "1.0", "tag=mine", "GITHUB_ACTIONS=true GITHUB_REF=refs/tags/beta", "tag=mine")
+	wantOthers("", true)
 	check("app", "1.0", "tag=", "", "tag=")
+	wantOthers("", false)
 	check("system", "1.0", "", "", "")
+	wantOthers("", false)
 	check("app", "1.0", "pr=7", "", "pr=7")
+	wantOthers("", false)
 	check("app", "1.0", "", "GITLAB_CI=true CI_MERGE_REQUEST_IID=7", "pr=7")
 	check("app", "1.0", "", "GITHUB_ACTIONS=true GITHUB_EVENT_NAME=pull_request_target", "")
 	check("app", "1.0", "", "TRAVIS_PULL_REQUEST=7", "")
@@ -76,6 +89,15 @@ func TestGitTagFallback(t *testing.T) {
 	check("app", "1.0", "", "", "tag=v1.0")
 	check("app", "57", "", "", "tag=v1.0.1")
 	wantWarning("seems unrelated to version 57")
+	git("commit --allow-empty -m moving", "tag stable", "tag sensor/v1.6.0")
+	check("app", "1.6.0-nightly.5", "", "", "tag=stable")
+	wantWarning("seems unrelated to version 1.6.0-nightly.5")
+	git("tag v9", "tag release-1.6.0")
+	check("app", "1.6.0", "", "", "tag=release-1.6.0")
+	git("tag 1.6.0")
+	check("app", "1.6.0.2210", "", "", "tag=1.6.0")
+	wantOthers("release-1.6.0 sensor/v1.6.0 v9 stable", true)
+	wantWarning("")
 	git("commit --allow-empty -m two", "tag latest")
 	check("app", "1.0", "", "", "tag=latest")
 	wantWarning("tag latest of the current directory pins this push")

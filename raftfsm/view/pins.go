@@ -159,6 +159,13 @@ func (views Views) HasFiles(id catalog.PackageID) (stored bool, err error) {
 	return stored, err
 }
 
+// IsRetentionPaused reports whether nothing may expire, because releases may lack their pins. That is the case after a restore or a
+// recovery, and while a stored tag pattern is invalid.
+func (views Views) IsRetentionPaused() bool {
+	head := views.head()
+	return head.Rounds.IsPaused() || len(head.Settings.InvalidPinTags()) > 0
+}
+
 // PredatesPins reports whether a log index is from before the cluster reached feature level 17.
 func (views Views) PredatesPins(index uint64) bool {
 	since := views.head().PinsSince

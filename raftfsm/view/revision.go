@@ -39,7 +39,7 @@ func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 		part.Replicas, part.ScrubRate = all.Replicas, all.ScrubRate
 		part.RepairDelay, part.RepairRate, part.RepairPaused = all.RepairDelay, all.RepairRate, all.RepairPaused
 	case catalog.SectionRetention:
-		part.Retention, part.PinTags = all.Retention, all.PinTags
+		part.Retention, part.PinTags, part.ExcludedTags = all.Retention, all.PinTags, all.ExcludedTags
 	case catalog.SectionBucket:
 		bucket := head.Bucket.BucketSettings
 		bucket.Versioned, bucket.SameDisk = false, false

@@ -17,7 +17,7 @@ import (
 
 // hasWord reports whether a word of PackageFilter.Search, in lower case, matches a package.
 func hasWord(p catalog.Package, word string) bool {
-	for _, text := range []string{p.Product, p.Version, p.Labels[catalog.LabelBranch], p.Labels[catalog.LabelTag]} {
+	for _, text := range append([]string{p.Product, p.Version, p.Labels[catalog.LabelBranch], p.Labels[catalog.LabelTag]}, p.OtherTags...) {
 		if strings.Contains(strings.ToLower(text), word) {
 			return true
 		}

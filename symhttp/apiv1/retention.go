@@ -21,7 +21,7 @@ type Retainer interface {
 func Retention(node Retainer) symhttp.Group {
 	return selectionGroup(
 		symhttp.Get("/api/v1/cluster/retention", reader, symhttp.Show(node.ShowRetention), "show how long packages are kept").FilteredForPushers(),
-		symhttp.Get("/api/v1/cluster/retention/tags", reader, symhttp.Show(node.ShowRetentionTags), "show whether tags other than v* keep much from the retention rules"),
+		symhttp.Get("/api/v1/cluster/retention/tags", reader, symhttp.Show(node.ShowRetentionTags), "show whether tags or dependencies keep much from the retention rules"),
 		symhttp.Post("/api/v1/cluster/retention", operator, symhttp.AuditBody, symhttp.Strict(symhttp.Change(node.SetRetention), reflect.TypeFor[api.Retention]()), "change how long packages are kept"),
 		symhttp.Post("/api/v1/cluster/retention/preview", reader, symhttp.AuditRefusal, symhttp.OneAtATime(symhttp.Change(node.PreviewRetention)), "show which packages retention rules would delete").FilteredForPushers(),
 	)

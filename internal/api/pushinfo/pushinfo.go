@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 )
 
 // Servers sends a request to one server after another until f is satisfied. *ops.Servers implements it.
@@ -20,6 +21,7 @@ type Push struct {
 	Product string
 	Version string
 	Servers Servers
-	Client  *api.ClientInfo // what the push tells the server; the callback may add to it
-	Stderr  io.Writer       // for warnings
+	Client  *api.ClientInfo     // what the push tells the server; the callback may add to it
+	Tags    *catalog.CommitTags // the callback sets it
+	Stderr  io.Writer           // for warnings
 }

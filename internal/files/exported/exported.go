@@ -42,6 +42,8 @@ type Contents struct {
 	Job     Job               `json:"job,omitzero"`
 	Files   []File            `json:"files"`
 
+	catalog.CommitTags
+
 	Dependency string `json:"dependency,omitempty"` // for a package from another build than the exported one: why it is included
 }
 
@@ -95,7 +97,7 @@ type File struct {
 func New(p catalog.Package, files []catalog.File) Contents {
 	c := Contents{Format: format, Package: p.ID, Product: p.Product, Version: p.Version, Labels: p.Labels, Comment: p.Comment, Built: p.Built()}
 	c.Pin, c.PinKind = p.Pin, p.PinKind
-	c.Job = JobOf(p)
+	c.Job, c.CommitTags = JobOf(p), p.CommitTags
 	taken := paths{}
 	for i, f := range files {
 		local := "files/" + f.Path

@@ -33,7 +33,7 @@ func (s *Service) pinNotes(p catalog.Package) ([]string, error) {
 	pinVersion := "symkeep package pin " + render.CommandLine(p.Product, p.Version)
 	if tag := p.Labels[catalog.LabelTag]; tag != "" {
 		notes = append(notes, fmt.Sprintf("the tag %s does not pin this package, because %s; if this is a release, pin it with `%s`",
-			tag, describePinTags(settings), pinVersion))
+			tag, whyTagDoesNotPin(settings, tag), pinVersion))
 	}
 	excluded := fmt.Sprintf("this package is not part of the pinned release %s %s, because ", p.Product, p.Version)
 	switch exclusion {
@@ -49,7 +49,10 @@ func (s *Service) describeOtherCommit(p catalog.Package) string {
 	return fmt.Sprintf("its commit %.10s differs; to add it, run `%s`", p.Commit(), render.PinCommitCommand(p))
 }
 
-func describePinTags(settings catalog.Settings) string {
+func whyTagDoesNotPin(settings catalog.Settings, tag string) string {
+	if settings.ExcludesTag(tag) {
+		return "this cluster excludes it"
+	}
 	patterns := strings.Join(settings.PinPatterns(), " or ")
 	if patterns == "" {
 		return "this cluster pins no tags"

@@ -72,6 +72,9 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 			return api.CheckReport{}, err
 		}
 	}
+	if in.retention, err = r.inspectRetention(ctx); err != nil {
+		return api.CheckReport{}, err
+	}
 	return in.report(), nil
 }
 
@@ -89,6 +92,8 @@ type inspection struct {
 	tokens   []catalog.Token
 	rules    map[string]catalog.JobRule
 	now      time.Time
+
+	retention retentionFacts
 
 	cannotNotify  string   // see Config
 	founding      error    // see Config
@@ -116,7 +121,7 @@ func (in *inspection) report() api.CheckReport {
 		{"members", in.members}, {"quorum", in.quorum}, {"storage", in.storage}, {"clock", in.clocks}, {"fsync", in.syncs}, {"ports", in.ports}, {"join", in.joinAddresses},
 		{"versions", in.versions}, {"disk", in.disks}, {"layout", in.layouts}, {"copies", in.copies},
 		{"catalog", in.catalogs}, {"mail", in.mails}, {"alarms", in.alarms}, {"tokens", in.tokensInUse}, {"backup", in.backup},
-		{"releases", in.releases},
+		{"releases", in.releases}, {"retention", in.retentionRules},
 	} {
 		l := checklist{check: c.name}
 		if fine := c.run(&l); len(l.results) == 0 {
@@ -445,7 +450,7 @@ func (in *inspection) copies(l *checklist) string {
 	if st.Frozen > 0 {
 		l.add(api.CheckWarning, "", "before this period ends, check that the catalog lists all your packages", "unreferenced blobs are kept for another %s, because the catalog was restored", (time.Duration(st.Frozen) * time.Millisecond).Round(time.Second))
 	}
-	if st.RetentionPaused {
+	if st.RetentionPaused && len(st.InvalidPinTags) == 0 { // the retention check reports those
 		l.add(api.CheckWarning, "", render.ResumeRetention, "%s", render.RetentionPaused)
 	}
 	wanted := min(in.settings.Replicas, len(in.layout.Nodes))

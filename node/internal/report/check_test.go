@@ -84,6 +84,12 @@ func TestCheck(t *testing.T) {
 			in.status.Nodes[0].Zone, in.status.Nodes[1].Zone, in.status.Nodes[2].Zone = "x", "x", "y"
 		}, `quorum warning : 2 of 3 voters are in zone "x"`},
 		{"paused", func(in *inspection) { in.status.Paused = true }, "copies warning : repair is paused"},
+		{"invalid tag pattern", func(in *inspection) {
+			in.status.RetentionPaused, in.status.InvalidPinTags = true, []string{"[0-9]*"}
+		}, "retention warning : no Git tag can match `[0-9]*`"},
+		{"kept from the rules", func(in *inspection) {
+			in.retention.kept = &api.KeptPackages{Packages: 20, Causes: []api.KeptCause{{Kind: api.KeptByInheritedChecks, Packages: 20, Product: "app", Version: "1"}}}
+		}, "retention warning : the checks that app 1 inherited"},
 		{"frozen", func(in *inspection) { in.status.Frozen = 60_000 }, "copies warning : another 1m0s"},
 		{"lost", func(in *inspection) { in.fewest = 0; in.status.Under = 1 }, "copies error : have no replicas"},
 		{"single", func(in *inspection) { in.fewest = 1; in.status.Under = 2 }, "copies error : have only one replica"},

@@ -73,6 +73,8 @@ type Config struct {
 	LargeReleases func(context.Context) ([]string, error) // returns a warning for each oversized pinned release; may be nil
 	RedBuilds     func(context.Context) (int, error)      // counts the versions that need action; may be nil
 
+	KeptFromRules func(context.Context) (api.RetentionTags, error) // may be nil
+
 	LocalOnly func() bool // this node requires a token from other machines, even if the API is open; may be nil
 
 	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none

@@ -84,7 +84,7 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	settings := r.fsm.Settings()
 	st.Replicas, st.Paused, st.Access = settings.Replicas, settings.RepairPaused, r.describeAccess(settings.Access)
 	st.Feature, st.Layout, st.Moving, st.Frozen = r.fsm.FeatureLevel(), r.fsm.Layout().Version, len(r.fsm.KeptLayouts()), r.fsm.FrozenFor()
-	st.RetentionPaused = r.fsm.RetentionRounds().IsPaused()
+	st.RetentionPaused, st.InvalidPinTags = r.fsm.IsRetentionPaused(), settings.InvalidPinTags()
 	roles := serverRoles(c)
 	var answers []peerapi.Status
 	for _, v := range views {

@@ -129,7 +129,7 @@ func fileOf(s state) file {
 		Mail:          &mailSection{s.MailFrom, s.MailTo},
 		Notifications: new(convert(s.NotifyRules, notifyEntryOf)),
 		Retention:     new(convert(s.Retention, catalog.RetentionRule.String)),
-		PinTags:       new(catalog.ParsePinTags(s.PinPatterns())),
+		PinTags:       new(activePinTags(s.Settings)),
 		Trust:         new(convert(byLabel(s.trust), func(id string) trustEntry { return trustEntryOf(s.trust[id]) })),
 		Upstreams:     new(convert(s.upstreams, func(u catalog.Upstream) upstreamEntry { return upstreamEntry(u) })),
 		PublicNames:   new([]string(s.publicNames)),

@@ -124,6 +124,7 @@ func TestSectionsAreComplete(t *testing.T) {
 		}
 	}
 	p := planner{}
+	p.next.ExcludedTags = []string{"*nightly*"} // a command has this field only if it needs it
 	for _, s := range sectionsOf(fileOf(state{})) {
 		if help[s.name].about == "" {
 			t.Errorf("the section %s has no comment", s.name)

@@ -143,7 +143,7 @@ func (p *planner) readSections(ctx context.Context, f file, current listing) {
 		{"mail", func() { p.readMail(*f.Mail) }},
 		{"notifications", func() { p.readNotifications(*f.Notifications) }}, // needs the sender
 		{"retention", func() { p.readRetention(*f.Retention) }},
-		{"pin-tags", func() { p.readPinTags(*f.PinTags) }},
+		{"pin-tags", func() { p.readPinTags(ctx, *f.PinTags) }},
 		{"trust", func() { p.readTrust(ctx, *f.Trust) }},
 		{"upstreams", func() { p.readUpstreams(*f.Upstreams) }},
 		{"public-names", func() { p.readPublicNames(*f.PublicNames) }},
@@ -186,7 +186,7 @@ func (p *planner) addToCommand(ctx context.Context, section string) (effects []s
 		c.Retention = replacement(next.Retention)
 		return p.retentionEffects(ctx)
 	case "pin-tags":
-		c.PinTags = &next.PinTags
+		c.SetPinTags(p.old.Settings, next.Settings)
 		return pinTagEffects(p.old.Settings, next.Settings)
 	case "trust":
 		return p.changeTrust(ctx)
@@ -214,8 +214,8 @@ func (p *planner) checkTogether(ctx context.Context) {
 			p.Warnings = append(p.Warnings, warning)
 		}
 	}
-	if len(p.next.Retention) > 0 && p.Catalog.RetentionRounds().IsPaused() {
-		p.Warnings = append(p.Warnings, render.RetentionPaused+": "+render.ResumeRetention)
+	if invalid := p.next.InvalidPinTags(); len(invalid) > 0 || len(p.next.Retention) > 0 && p.Catalog.RetentionRounds().IsPaused() {
+		p.Warnings = append(p.Warnings, render.RetentionPause(invalid))
 	}
 	if p.command.Bucket == nil && p.old.bucket.URL != "" && !p.old.bucket.Writable() {
 		p.Warnings = append(p.Warnings, "this cluster does not back up to its bucket until you run `symkeep bucket take-over`")

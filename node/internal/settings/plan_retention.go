@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"symkeep/internal/api"
@@ -41,10 +42,22 @@ func (p *planner) retentionEffects(ctx context.Context) []string {
 	return []string{"the rules may delete more than before. " + forecast}
 }
 
-func (p *planner) readPinTags(patterns []string) {
+// activePinTags omits the inactive exclusions. So a file that lists one differs from the cluster, and applying it activates the exclusion.
+func activePinTags(s catalog.Settings) []string {
+	inactive := s.InactiveExclusions()
+	return catalog.ParsePinTags(slices.DeleteFunc(s.PinTagList(), func(entry string) bool { return slices.Contains(inactive, entry) }))
+}
+
+func (p *planner) readPinTags(ctx context.Context, patterns []string) {
 	changed, err := p.Retention.Changed(p.old.Settings, api.RetentionRequest{PinTags: &patterns})
-	if p.ok("pin-tags", err) {
-		p.next.PinTags, p.next.FormerPinTags = changed.PinTags, changed.FormerPinTags
+	if !p.ok("pin-tags", err) {
+		return
+	}
+	p.next.PinTags, p.next.ExcludedTags, p.next.FormerPinTags = changed.PinTags, changed.ExcludedTags, changed.FormerPinTags
+	warnings, err := p.Retention.PatternWarnings(ctx, p.old.Settings, changed)
+	p.err = cmp.Or(p.err, err)
+	for _, warning := range warnings {
+		p.warn("pin-tags", warning)
 	}
 }
 

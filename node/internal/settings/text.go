@@ -43,7 +43,7 @@ scrub-rate, such as 50MiB/s, to limit repairs or integrity checks.`},
     secret: slack`},
 	"retention": {"Which builds are kept. The first rule that matches decides. See: symkeep retention set --help", `retention:
   - version=*nightly* last=10 days=30`},
-	"pin-tags": {about: "Builds of these Git tags are never deleted. Changing the patterns unpins nothing."},
+	"pin-tags": {about: "Builds of these Git tags are never deleted. '!PATTERN' excludes tags. A change unpins nothing."},
 	"trust": {"CI jobs and people who log in with OpenID Connect. See: symkeep cluster trust add --help", `trust:
   - label: acme/app
     github: 123456789

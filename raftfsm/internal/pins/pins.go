@@ -81,7 +81,7 @@ func (v Version) WithTags(tx *bolt.Tx, policy Policy, release catalog.PinnedRele
 			admitted = append(admitted, p)
 			continue
 		}
-		release.Reason = cmp.Or(release.Reason, "pinned by its tag "+p.Labels[catalog.LabelTag])
+		release.Reason = cmp.Or(release.Reason, "pinned by its tag "+policy.Settings.PinningTag(p))
 		release.AddCommitOf(p)
 	}
 	if release.IsPinned() && release.PinsOnlyPullRequests() {

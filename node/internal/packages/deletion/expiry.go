@@ -64,7 +64,7 @@ func (e *Expirer) Run(ctx context.Context) error {
 }
 
 // isPaused reports whether retention is paused. Then the catalog may have lost the pins that protect an overdue package.
-func (e *Expirer) isPaused() bool { return e.Catalog.RetentionRounds().IsPaused() }
+func (e *Expirer) isPaused() bool { return e.Catalog.IsRetentionPaused() }
 
 // isAffectedBy ignores ordinary pushes, because those can only end the alarm.
 func (e *Expirer) isAffectedBy(event raftfsm.Event) bool {

@@ -46,11 +46,14 @@ type entry struct {
 	transaction   string // orders imported packages of the same second
 	files         int
 	bytes         int64
-	tag           string
-	hasOtherPin   bool // it is pinned only by a tag for which catalog.Settings.HasOtherTag is true
+	hasManualPin  bool
 	protection    *deletion.Decision
 	verdict, used catalog.ClusterTime
 	decision
+
+	// Why the planner has overridden the decision of the rules.
+	isPinnedFromRule bool // its rule would delete it sooner or later
+	isNeeded         bool // its rule would delete it now
 }
 
 // An evaluator applies the rules to the good packages of a catalog. It computes all ages in cluster time, so that a wrong clock
@@ -62,14 +65,14 @@ type evaluator struct {
 	entries   []*entry
 }
 
-func (e *evaluator) add(p catalog.Package, protection *deletion.Decision, hasOtherPin bool) {
+func (e *evaluator) add(p catalog.Package, protection *deletion.Decision) {
 	firstMatch := slices.IndexFunc(e.settings.Retention, func(r catalog.RetentionRule) bool { return r.Matches(p) })
 	e.entries = append(e.entries, &entry{
 		build: build{line{p.Product, p.Labels[catalog.LabelBranch], firstMatch}, p.Version, p.Labels[catalog.LabelCommit]},
 		id:    p.ID, built: p.Built(), undated: p.Imported() && p.TransactionTime().IsZero(),
 		transaction: p.Labels[catalog.LabelTransaction], files: p.Files, protection: protection, verdict: p.Terminal, used: p.Used,
 		uploaded: p.Labels[catalog.LabelClient] != "", imported: p.Imported(),
-		bytes: p.Bytes, tag: p.Labels[catalog.LabelTag], hasOtherPin: hasOtherPin,
+		bytes: p.Bytes, hasManualPin: p.Pin != "",
 	})
 }
 

@@ -32,7 +32,7 @@ func decisions(e evaluator, packages ...catalog.Package) (out []decision) {
 	for i, p := range packages {
 		p.ID, p.State = catalog.NewPackageID(time.Date(2026, 1, 1, 0, 0, -i, 0, time.UTC)), catalog.StateGood
 		p.Version = cmp.Or(p.Version, string(p.ID))
-		e.add(p, nil, false)
+		e.add(p, nil)
 	}
 	e.decideAll()
 	for _, entry := range e.entries {

@@ -72,7 +72,10 @@ func UnprotectedTags(old, next catalog.Settings) []string {
 	if !MayDeleteMore(nil, next.Retention) {
 		return nil
 	}
-	// A pattern is matched as plain text, so only a * can match a * in it.
-	isCovered := func(pattern string) bool { return isNoTag(pattern) || next.PinsTag(strings.TrimSpace(pattern)) }
-	return slices.DeleteFunc(slices.Clone(old.PinPatterns()), isCovered)
+	excludesMore := slices.ContainsFunc(next.ExcludedTags, func(pattern string) bool { return !old.ExcludesTag(pattern) })
+	isCovered := func(entry string) bool {
+		// A pattern is matched as plain text, so only a * can match a * in it.
+		return catalog.IsTagExclusion(entry) || !excludesMore && next.PinsTag(strings.TrimSpace(entry))
+	}
+	return slices.DeleteFunc(old.PinTagList(), isCovered)
 }

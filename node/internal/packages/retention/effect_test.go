@@ -55,4 +55,9 @@ func TestUnprotectedTags(t *testing.T) {
 	if got := UnprotectedTags(old, next); !slices.Equal(got, []string{"release-*"}) {
 		t.Errorf("UnprotectedTags = %q, want release-*", got)
 	}
+	old = next
+	next.ExcludedTags = []string{"*rc*"}
+	if got := UnprotectedTags(old, next); !slices.Equal(got, []string{"v*"}) || len(UnprotectedTags(next, old)) > 0 {
+		t.Errorf("UnprotectedTags = %q, want v* for a new exclusion, and none for its removal", got)
+	}
 }

@@ -27,6 +27,13 @@ func (s *Service) forecast(ctx context.Context, settings catalog.Settings, out *
 		return nil, err
 	}
 	defer p.Close()
+	notice, err := s.countKept(p, settings)
+	if err != nil {
+		return nil, err
+	}
+	if notice.Kept != nil {
+		out.Warnings = append(out.Warnings, render.KeptNotice(*notice.Kept))
+	}
 	exact, err := s.extendLifetimes(ctx, p)
 	if err != nil {
 		return nil, err

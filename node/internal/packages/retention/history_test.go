@@ -211,6 +211,10 @@ func (h *history) pushProduct(product, version string, labels []string, parts ..
 			open.Origin = &catalog.Origin{Commit: v}
 			continue
 		}
+		if k == "tags" { // all tags of the commit, the label first
+			tags := strings.Split(v, ",")
+			k, v, open.CommitTags = catalog.LabelTag, tags[0], catalog.CommitTags{OtherTags: tags[1:], TagsComplete: true}
+		}
 		open.Labels[k] = v
 	}
 	var files []file

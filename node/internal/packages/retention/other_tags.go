@@ -3,22 +3,74 @@ package retention
 import (
 	"context"
 	"errors"
-	"sync"
-	"time"
+	"slices"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
-	"symkeep/node/internal/packages/deletion"
+	"symkeep/internal/render"
+	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
 
-// Every tag pins by default, but some teams tag their nightlies. This file finds out how much such tags keep.
+// maxVersionTags bounds api.UnpinnedVersion.Tags.
+const maxVersionTags = 5
 
-// Other tags keep much from the rules if they reach one of these limits.
-const (
-	manyTagged      = 20 // packages
-	manyTaggedBytes = 10 << 30
-)
+// unpinOtherTags ends the pins of the former tag patterns after the settings have become next, and returns what it has unpinned.
+func (s *Service) unpinOtherTags(ctx context.Context, next catalog.Settings) (*api.TaggedPackages, error) {
+	unpinned, err := s.unpinnedBy(ctx, next)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.cluster.Propose(ctx, raftfsm.UnpinOtherTags{PinTags: next.PinPatterns(), ExcludedTags: next.ExcludedTags}); err != nil {
+		return nil, err
+	}
+	audit.Describe(ctx, "unpinned %s with other tags", render.Count(unpinned.Packages, "package"))
+	return unpinned, nil
+}
+
+// unpinnedBy returns the packages that are pinned now, and would not be with other settings.
+func (s *Service) unpinnedBy(ctx context.Context, next catalog.Settings) (*api.TaggedPackages, error) {
+	type version struct{ product, key string }
+	count, positions := newTagCount(), map[version]int{}
+	current := s.fsm.Settings()
+	before, after := s.fsm.Pins(current), s.fsm.Pins(next)
+	for p, err := range s.fsm.EachPackage(ctx, view.PackageFilter{}, "") {
+		if err != nil {
+			return nil, err
+		}
+		oldPin, oldErr := before.Of(p)
+		newPin, newErr := after.Of(p)
+		if err := errors.Join(oldErr, newErr); err != nil {
+			return nil, err
+		}
+		if oldPin == "" || newPin != "" {
+			continue
+		}
+		tags := slices.DeleteFunc(slices.Collect(p.Tags()), func(tag string) bool { return !current.IsPinnedBy(p, tag) })
+		count.add(p.Bytes, tags...)
+		key := version{p.Product, catalog.VersionKey(p.Product, p.Version)}
+		if _, isListed := positions[key]; !isListed {
+			positions[key] = len(count.Versions)
+			count.Versions = append(count.Versions, api.UnpinnedVersion{Product: p.Product, Version: p.Version, Tags: []string{}})
+		}
+		addToVersion(&count.Versions[positions[key]], p, tags)
+	}
+	return &count.TaggedPackages, nil
+}
+
+// addToVersion adds a package with the tags that pin it.
+func addToVersion(v *api.UnpinnedVersion, p catalog.Package, tags []string) {
+	v.Packages++
+	if p.Labels[catalog.LabelTag] != "" && !p.TagsComplete {
+		v.MayHaveOtherTag = true
+	}
+	for _, tag := range tags {
+		if len(v.Tags) < maxVersionTags && !slices.Contains(v.Tags, tag) {
+			v.Tags = append(v.Tags, tag)
+		}
+	}
+}
 
 // A tagCount adds up packages. Add the newest first.
 type tagCount struct {
@@ -30,95 +82,17 @@ func newTagCount() *tagCount {
 	return &tagCount{TaggedPackages: api.TaggedPackages{Tags: []string{}}, seen: map[string]bool{"": true}}
 }
 
-func (c *tagCount) add(tag string, bytes int64) {
+func (c *tagCount) add(bytes int64, tags ...string) {
 	c.Packages++
 	c.Bytes += bytes
-	switch {
-	case c.seen[tag]:
-	case len(c.Tags) < api.MaxListedTags:
-		c.Tags = append(c.Tags, tag)
-	default:
-		c.MoreTags++
-	}
-	c.seen[tag] = true
-}
-
-// keptByOtherTags returns what the rules would delete sooner or later if other tags did not pin it, or nil if that is not much. It needs
-// the decisions of the rules, before the pins override them.
-func keptByOtherTags(entries []*entry) *api.TaggedPackages {
-	count := newTagCount()
-	for _, e := range entries {
-		if e.hasOtherPin && e.lifetime != forever {
-			count.add(e.tag, e.bytes)
+	for _, tag := range tags {
+		switch {
+		case c.seen[tag]:
+		case len(c.Tags) < api.MaxListedTags:
+			c.Tags = append(c.Tags, tag)
+		default:
+			c.MoreTags++
 		}
+		c.seen[tag] = true
 	}
-	if count.Packages < manyTagged && count.Bytes < manyTaggedBytes {
-		return nil
-	}
-	return &count.TaggedPackages
-}
-
-// A tagsCache has the last result of ShowRetentionTags.
-type tagsCache struct {
-	mu       sync.Mutex
-	result   api.RetentionTags
-	settings catalog.Settings
-	until    time.Time
-}
-
-// ShowRetentionTags reports whether other tags keep much from the rules. It reads all packages, so the longer that takes, the longer it
-// reuses its result.
-func (s *Service) ShowRetentionTags(ctx context.Context) (api.RetentionTags, error) {
-	const slowScan, reuseFactor = 100 * time.Millisecond, 500
-	settings := s.fsm.Settings()
-	if len(settings.Retention) == 0 || settings.PinsSameTags(settings.WithoutOtherTags()) {
-		return api.RetentionTags{}, nil
-	}
-	began := time.Now()
-	if result, found := s.tags.get(settings); found {
-		return result, nil
-	}
-	p := &plan{Plan: deletion.NewPlan(s.fsm, deletion.ByRule)}
-	defer p.Close()
-	if err := s.evaluateRules(ctx, p, settings); err != nil {
-		return api.RetentionTags{}, err
-	}
-	result := api.RetentionTags{Other: p.otherTags}
-	if took := time.Since(began); took > slowScan {
-		s.tags.put(settings, result, began.Add(reuseFactor*took))
-	}
-	return result, nil
-}
-
-func (c *tagsCache) get(settings catalog.Settings) (api.RetentionTags, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	isSame := c.settings.PinsSameTags(settings) && c.settings.RetentionSum() == settings.RetentionSum()
-	return c.result, isSame && time.Now().Before(c.until)
-}
-
-func (c *tagsCache) put(settings catalog.Settings, result api.RetentionTags, until time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.settings, c.result, c.until = settings, result, until
-}
-
-// unpinnedBy returns the packages that are pinned now, and would not be with other settings.
-func (s *Service) unpinnedBy(ctx context.Context, next catalog.Settings) (*api.TaggedPackages, error) {
-	count := newTagCount()
-	before, after := s.fsm.Pins(s.fsm.Settings()), s.fsm.Pins(next)
-	for p, err := range s.fsm.EachPackage(ctx, view.PackageFilter{}, "") {
-		if err != nil {
-			return nil, err
-		}
-		oldPin, oldErr := before.Of(p)
-		newPin, newErr := after.Of(p)
-		if err := errors.Join(oldErr, newErr); err != nil {
-			return nil, err
-		}
-		if oldPin != "" && newPin == "" {
-			count.add(p.Labels[catalog.LabelTag], p.Bytes)
-		}
-	}
-	return &count.TaggedPackages, nil
 }

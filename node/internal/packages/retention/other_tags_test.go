@@ -58,14 +58,14 @@ func TestOtherTagsAreReported(t *testing.T) {
 			}
 		}
 		h.setRules("days=30")
-		for i := range manyTagged {
+		for i := range manyKept {
 			want("with few tags", false)
-			h.pushJob(fmt.Sprint(i), fmt.Sprint("tag=nightly-", i))
+			h.pushJob(fmt.Sprint(i), fmt.Sprint("tag=build-", i))
 		}
 		want("with many tags", true)
 		h.changeTags(false, "v*")
 		want("after narrowing", true)
-		h.changeTags(false, "v*", "nightly-*")
+		h.changeTags(false, "v*", "build-*")
 		want("with a pattern for them", false)
 	})
 }

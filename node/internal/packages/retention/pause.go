@@ -8,10 +8,7 @@ import (
 	"symkeep/raftfsm"
 )
 
-// isPaused reports whether the rules must not delete anything, because a restore or a recovery may have lost pins.
-func (s *Service) isPaused() bool { return s.fsm.RetentionRounds().IsPaused() }
-
-// resume ends a pause, after an operator has saved the rules.
+// resume ends the pause after a restore or a recovery, once an operator has saved the rules.
 func (s *Service) resume(ctx context.Context) error {
 	rounds := s.fsm.RetentionRounds()
 	if !rounds.IsPaused() {

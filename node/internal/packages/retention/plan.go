@@ -3,7 +3,6 @@ package retention
 import (
 	"context"
 
-	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/node/internal/packages/deletion"
 	"symkeep/raftfsm/view"
@@ -12,10 +11,8 @@ import (
 // A plan has the decisions about all good packages. The preview shows it, and a round carries it out.
 type plan struct {
 	*deletion.Plan
-	entries []*entry // the latest push first
-	needed  int      // packages that stay only because kept packages need them
-
-	otherTags *api.TaggedPackages // see keptByOtherTags
+	entries    []*entry // the latest push first
+	manualPins []*entry
 }
 
 // makePlan applies the rules, and asks the deletion planner which of the selected packages have to stay. The caller closes the plan.
@@ -35,7 +32,6 @@ func (s *Service) makePlan(ctx context.Context, settings catalog.Settings) (*pla
 
 func (s *Service) evaluateRules(ctx context.Context, p *plan, settings catalog.Settings) error {
 	e := evaluator{settings: settings, now: s.fsm.ClusterTime(), usesSince: s.fsm.UsesSince()}
-	chosen := s.fsm.Pins(settings.WithoutOtherTags())
 	for pkg, err := range s.fsm.EachPackage(ctx, view.PackageFilter{State: catalog.StateGood}, "") {
 		if err != nil {
 			return err
@@ -44,16 +40,10 @@ func (s *Service) evaluateRules(ctx context.Context, p *plan, settings catalog.S
 		if err != nil {
 			return err
 		}
-		chosenPin := protection.Pin
-		if chosenPin != "" {
-			if chosenPin, err = chosen.Of(pkg); err != nil {
-				return err
-			}
-		}
-		e.add(pkg, protection, protection.Pin != "" && chosenPin == "")
+		e.add(pkg, protection)
 	}
 	e.decideAll()
-	p.entries, p.otherTags = e.entries, keptByOtherTags(e.entries)
+	p.entries = e.entries
 	return nil
 }
 
@@ -75,11 +65,15 @@ func (p *plan) keepProtected(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if e.hasManualPin {
+			p.manualPins = append(p.manualPins, e)
+		}
 		if e.protection.Pin != "" {
+			e.isPinnedFromRule = e.lifetime != forever
 			e.decision = decision{rule: -1, why: why, lifetime: forever}
 			continue
 		}
-		p.needed++
+		e.isNeeded = true
 		e.decision = decision{rule: e.rule, why: why} // extendLifetimes computes the lifetime
 		if e.protection.Protected() {
 			e.lifetime = forever

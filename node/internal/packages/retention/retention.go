@@ -31,7 +31,7 @@ type Service struct {
 	audit   *audit.Log
 	log     *slog.Logger
 	uses    uses
-	tags    tagsCache
+	kept    keptCache
 }
 
 // New returns a Service.
@@ -45,20 +45,30 @@ func (s *Service) ShowRetention(ctx context.Context) (api.Retention, error) {
 }
 
 func (s *Service) describe(ctx context.Context, settings catalog.Settings) (r api.Retention, err error) {
-	r = api.Retention{Rules: []string{}, PinTags: slices.DeleteFunc(slices.Clone(settings.PinTags), isNoTag), RetentionRounds: s.fsm.RetentionRounds()}
+	r = api.Retention{Rules: []string{}, PinTags: settings.PinTagList(), RetentionRounds: s.fsm.RetentionRounds()}
+	r.InvalidPinTags, r.InactivePinTags = settings.InvalidPinTags(), settings.InactiveExclusions()
 	if len(s.fsm.Settings().Retention) == 0 {
 		r.Next = time.Time{} // the leader updates it only while there are rules
 	}
-	if r.Paused = s.isPaused(); r.Paused {
+	if r.Paused = s.fsm.RetentionRounds().IsPaused() || len(r.InvalidPinTags) > 0; r.Paused {
 		r.Next = time.Time{}
 	}
 	for _, rule := range settings.Retention {
 		r.Rules = append(r.Rules, rule.String())
 	}
-	if r.PinTags == nil {
-		r.PinTags = catalog.DefaultPinTags
-	}
 	r.Warnings, err = s.ruleWarnings(ctx, settings.Retention)
+	r.Warnings = append(r.Warnings, inactiveWarnings(settings)...)
+	return r, err
+}
+
+// describeChange is describe with the warnings about new tag patterns.
+func (s *Service) describeChange(ctx context.Context, old, next catalog.Settings) (api.Retention, error) {
+	r, err := s.describe(ctx, next)
+	if err != nil {
+		return r, err
+	}
+	warnings, err := s.PatternWarnings(ctx, old, next)
+	r.Warnings = append(r.Warnings, warnings...)
 	return r, err
 }
 
@@ -71,8 +81,8 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 			return nil, err
 		}
 		cmd := raftfsm.ChangeSettings{}
-		if r.PinTags != nil && next.PinTags != nil {
-			cmd.PinTags = &next.PinTags
+		if r.PinTags != nil {
+			cmd.SetPinTags(old, next)
 		}
 		if r.Rules != nil {
 			cmd.Retention = &next.Retention
@@ -95,7 +105,7 @@ func (s *Service) SetRetention(ctx context.Context, r api.RetentionRequest) (api
 			return api.Retention{}, err
 		}
 	}
-	out, err := s.describe(ctx, next)
+	out, err := s.describeChange(ctx, old, next)
 	out.Unpinned = unpinned
 	if err != nil || len(next.Retention) == 0 {
 		return out, err
@@ -116,20 +126,14 @@ func rulesText(s catalog.Settings) string {
 	return strings.Join(rules, "; ")
 }
 
-func pinTagsText(s catalog.Settings) string { return strings.Join(s.PinPatterns(), ", ") }
-
-func isNoTag(pattern string) bool { return pattern == "" }
+func pinTagsText(s catalog.Settings) string { return strings.Join(s.PinTagList(), ", ") }
 
 // Changed returns the settings with the rules and tags of a request.
-func (s *Service) Changed(settings catalog.Settings, r api.RetentionRequest) (catalog.Settings, error) {
-	sendsDefaultBack := r.PinTags != nil && settings.PinTags == nil && slices.Equal(catalog.ParsePinTags(*r.PinTags), catalog.DefaultPinTags)
-	if r.PinTags != nil && !sendsDefaultBack {
-		old := settings
-		settings.PinTags = catalog.ParsePinTags(*r.PinTags)
-		if len(settings.PinTags) == 0 {
-			settings.PinTags = []string{""} // matches no tag. The catalog would treat an empty list as the default
+func (s *Service) Changed(settings catalog.Settings, r api.RetentionRequest) (_ catalog.Settings, err error) {
+	if r.PinTags != nil {
+		if settings, err = s.changedPinTags(settings, *r.PinTags); err != nil {
+			return settings, err
 		}
-		settings = settings.KeepingPinsOf(old, s.fsm.AppliedIndex()+1)
 	}
 	if r.UnpinOtherTags {
 		settings = settings.WithoutOtherFormerTags()
@@ -176,7 +180,7 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 		return api.RetentionPreview{}, fmt.Errorf("cannot list %d packages: the limit must be between 0 and %d: %w", limit, api.MaxRetentionPreview, catalog.ErrInvalid)
 	}
 	out := api.RetentionPreview{Listed: []api.RetentionDecision{}, ByRule: make([]api.RetentionCount, len(settings.Retention)+1)}
-	if out.Retention, err = s.describe(ctx, settings); err != nil {
+	if out.Retention, err = s.describeChange(ctx, s.fsm.Settings(), settings); err != nil {
 		return out, err
 	}
 	if r.UnpinOtherTags {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"symkeep/internal/auth/audit"
@@ -31,7 +30,7 @@ func (s *Service) RunRetention(ctx context.Context) error {
 	rounds, due := s.fsm.RetentionRounds(), time.Now().Add(pause(firstRound))
 	rounds.Next = inCatalog(due)
 	for sleep.For(ctx, time.Second) {
-		if s.isPaused() {
+		if s.fsm.IsRetentionPaused() {
 			due = time.Now().Add(pause(firstRound))
 			rounds.Next = inCatalog(due)
 			continue
@@ -81,7 +80,7 @@ func (s *Service) runRound(ctx context.Context) catalog.RetentionRounds {
 // ApplyRetention deletes all packages that the rules do not keep, and returns their number. It stops if the rules change.
 func (s *Service) ApplyRetention(ctx context.Context) (deleted int, err error) {
 	r := round{Service: s, settings: s.fsm.Settings()}
-	if len(r.settings.Retention) == 0 || s.isPaused() {
+	if len(r.settings.Retention) == 0 || s.fsm.IsRetentionPaused() {
 		return 0, nil
 	}
 	for {
@@ -108,7 +107,7 @@ func (r *round) planAndDelete(ctx context.Context) error {
 	}
 	defer p.Close()
 	now := r.fsm.Settings() // the plan only notices later changes
-	if now.RetentionSum() != r.settings.RetentionSum() || !slices.Equal(now.FormerPinTags, r.settings.FormerPinTags) {
+	if now.RetentionSum() != r.settings.RetentionSum() || !now.PinsSameTags(r.settings) {
 		return errRulesChanged
 	}
 	for _, e := range p.entries {

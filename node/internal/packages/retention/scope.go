@@ -47,7 +47,10 @@ func (s *Service) describeWithin(ctx context.Context, scope catalog.Scope, setti
 	settings.Retention = slices.DeleteFunc(slices.Clone(settings.Retention), concernsOthers)
 	all, err := s.describe(ctx, settings)
 	rounds := catalog.RetentionRounds{Next: all.Next}
-	return api.Retention{Rules: all.Rules, PinTags: all.PinTags, Paused: all.Paused, RetentionRounds: rounds}, err
+	return api.Retention{
+		Rules: all.Rules, PinTags: all.PinTags, InvalidPinTags: all.InvalidPinTags, InactivePinTags: all.InactivePinTags,
+		Paused: all.Paused, RetentionRounds: rounds,
+	}, err
 }
 
 func (s *Service) previewWithin(ctx context.Context, scope catalog.Scope, settings catalog.Settings, limit int) (api.RetentionPreview, error) {

@@ -15,7 +15,6 @@ import (
 
 const (
 	largeBuild     = 50 // packages; a build with more probably has a version that never changes
-	manyNeeded     = 50 // packages that stay because of needs; more are probably a chain in which each build needs the previous one
 	maxLargeBuilds = 5  // that a preview warns about
 )
 
@@ -85,14 +84,7 @@ func (s *Service) anyPackage(ctx context.Context, filter view.PackageFilter) (bo
 
 // warnings describes why the rules probably keep more than their author means.
 func (p *plan) warnings(rules []catalog.RetentionRule) (warnings []string) {
-	if p.needed > manyNeeded {
-		warnings = append(warnings, fmt.Sprintf("%d packages are kept only because other packages need their files; always push each binary with its "+
-			"debug files, even if it has not changed (identical files are stored only once)", p.needed))
-	}
-	if p.otherTags != nil {
-		warnings = append(warnings, render.OtherTags(*p.otherTags))
-	}
-	warnings = append(warnings, p.largeReleases()...)
+	warnings = p.largeReleases()
 	sizes := map[build]int{}
 	var large []build
 	for _, e := range p.entries {

@@ -110,10 +110,14 @@ func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error
 	if err := cmp.Or(err, validate.CheckPolicy(policy)); err != nil {
 		return api.OpenResponse{}, err
 	}
+	labels, tags, err := g.tagsToStore(r)
+	if err != nil {
+		return api.OpenResponse{}, err
+	}
 	similar := g.similarProduct(ctx, r.Product) // before the package creates its product
 	p, res, err := cluster.Value[catalog.Package](g.cluster.ProposeForAgent(ctx, raftfsm.OpenPackage{
 		ID: catalog.NewPackageID(fault.Now()), IdempotencyKey: r.IdempotencyKey,
-		Product: r.Product, Version: r.Version, Labels: r.Labels, Comment: r.Comment,
+		Product: r.Product, Version: r.Version, Labels: labels, CommitTags: tags, Comment: r.Comment,
 		LeaseMillis: catalog.PackageLease.Milliseconds(), At: fault.Now().UTC(), Policy: policy.Ref(),
 		Origin: g.origin(ctx), Sources: g.sourceReport(ctx, r), Incoming: o.incoming,
 	}))

@@ -52,13 +52,21 @@ const (
 // team ships that library from three release branches, with partial hotfixes, backports and late tags. The game team uses every
 // way to remove data; see gameTeam. The desk team keeps its version numbers after each tag; see deskTeam.
 // Two more check before the tag and mix their shipments, one of them without commit labels; see shippingTeam. A seventh team has a cluster with
-// default settings, and rarely checks its releases; see studioTeam. The slow run covers two years, and the quick run two months.
+// default settings, and rarely checks its releases; see studioTeam. The last one has several tags on each commit; see arcadeTeam.
+// The slow run covers two years, and the quick run up to two months.
 func TestReleaseYears(t *testing.T) {
 	t.Parallel()
 	weeks := fulltest.SimulationLength(9, 104)
 	t.Run("current level", func(t *testing.T) {
 		memnet.Simulate(t, func(t *testing.T) {
 			for guarantee, violation := range simulateReleases(t, *releaseSeed, weeks, append([]string{shippingRule}, manualRules(t)...)) {
+				t.Errorf("want that %s, but %s", guarantee, violation)
+			}
+		})
+	})
+	t.Run("several tags", func(t *testing.T) {
+		memnet.Simulate(t, func(t *testing.T) {
+			for guarantee, violation := range simulateArcade(t, *releaseSeed, fulltest.SimulationLength(4, 104)) {
 				t.Errorf("want that %s, but %s", guarantee, violation)
 			}
 		})
@@ -97,6 +105,7 @@ type releaseSimulation struct {
 	library []byte                   // the template of all binaries
 	tokens  map[string]catalog.Token // by product
 	origin  catalog.Origin           // of the next pushes
+	tags    catalog.CommitTags       // likewise
 
 	engine     pushedBinary // the newest build of the shared library
 	branches   []*releaseBranch
@@ -136,7 +145,7 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 	}
 	s := &releaseSimulation{testNode: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
 		tokens: map[string]catalog.Token{}, violations: map[string]string{}}
-	for _, product := range []string{"engine", "shop", "codec", "game", "desk", "kiosk", "till", "motor", "studio", catalog.SystemProduct} {
+	for _, product := range []string{"engine", "shop", "codec", "game", "desk", "kiosk", "till", "motor", "studio", "arcade", catalog.SystemProduct} {
 		_, s.tokens[product] = n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
 	}
 	return s
@@ -334,7 +343,7 @@ func (s *releaseSimulation) pushFiles(product, version string, labels map[string
 	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product], Origin: s.origin})
 	key := fmt.Sprint(time.Now().UnixNano())
 	policy := &catalog.Policy{Allow: []string{"GEN-NOLINES"}} // some teams push a binary before its debug file
-	opened, err := s.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels), Policy: policy})
+	opened, err := s.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels), Policy: policy, CommitTags: s.tags})
 	s.check(err)
 	_, err = s.ingester.AddFiles(ctx, opened.Package, api.AddFilesRequest{Files: entries})
 	s.check(err)

@@ -13,6 +13,7 @@ import (
 func (p *push) result(ctx context.Context, st api.PackageStatus) (api.Result, error) {
 	r := api.Result{Package: p.id, Verdict: VerdictOf(st.Package), State: st.State, Findings: notNil(st.Findings), Policy: st.Policy, Judged: st.Judged, Pin: st.Pin}
 	r.PinNotes = st.PinNotes
+	r.Retry = st.Retry
 	byNo := make(map[int]catalog.File, len(p.files))
 	for after := -1; ; {
 		var page api.FilesPage

@@ -64,7 +64,7 @@ func (n *Node) connectParts(c cluster.Client) {
 	n.fileReader = child.NewKeyReader(runner, n.blobs, n.log)
 	n.packageTable = packages.New(packages.Config{
 		Self: n.id.Node, Catalog: n.fsm, Cluster: n.releases.Deleter(), Members: n.members, Locator: n.locator, Checked: n.validator.Checked,
-		DescribeFailures: n.releases.DescribeFailures,
+		DescribeFailures: n.releases.DescribeFailures, Retryable: n.releases.Retryable,
 	})
 }
 

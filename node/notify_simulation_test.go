@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -154,7 +155,8 @@ func (s *notifySimulation) pushRandom() {
 // push fails a package by denying its lack of line numbers, so that a retry under another policy can pass.
 func (s *notifySimulation) push(p *simulatedPush, fails bool) {
 	no := len(s.record.pushes) + 1
-	text := fmt.Sprintf("MODULE Linux x86_64 %032X0 %s\nPUBLIC 1000 0 main\n", no, p.program)
+	build := sha256.Sum256([]byte(p.product + p.commit + p.program)) // another build of a commit would not fix a failure
+	text := fmt.Sprintf("MODULE Linux x86_64 %X0 %s\nPUBLIC 1000 0 main\n", build[:16], p.program)
 	file := content{p.program + ".sym", []byte(text)}
 	labels := map[string]string{"branch": p.branch, "repo": "example/" + p.product, "commit": p.commit}
 	s.validate(p, fails, func(n *testNode) {

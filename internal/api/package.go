@@ -122,6 +122,8 @@ type PackageStatus struct {
 	Queue QueueProgress `json:"queue,omitzero"`
 	// PinNotes is set in a response to ?wait with a verdict. It warns about a push that is not pinned as its author may expect.
 	PinNotes []string `json:"pin_notes,omitempty"`
+	// Retry is set in a response to ?wait for a good package. It lists the packages that failed only for lack of its debug files.
+	Retry []catalog.PackageID `json:"retry,omitempty"`
 	// FilesExpired is set if the files of a failed package are no longer stored.
 	FilesExpired bool `json:"files_expired,omitempty"`
 	// Protection is set in a response to ?protection=true if the package is protected.

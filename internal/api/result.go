@@ -17,6 +17,8 @@ type Result struct {
 	Pin string `json:"pin,omitempty"` // why the package is protected from deletion, if it is
 
 	PinNotes []string `json:"pin_notes,omitempty"` // as in PackageStatus
+
+	Retry []catalog.PackageID `json:"retry,omitempty"` // as in PackageStatus
 }
 
 // ResultSources says what became of the source files that debug information names.

@@ -19,4 +19,6 @@ type InventoryEntry struct {
 	Image    bool     `json:"image,omitempty"` // the executable was pushed, not only its debug file
 	Lines    bool     `json:"lines,omitempty"`
 	Coverage Coverage `json:"coverage,omitzero"`
+
+	KnownSystem bool `json:"known_system,omitempty"` // as in LastingGap
 }

@@ -253,6 +253,9 @@ type IDs struct {
 	BuildID string `json:"build_id,omitempty"` // lower-case hex
 	DebugID string `json:"debug_id,omitempty"` // Breakpad form, upper case
 	CodeID  string `json:"code_id,omitempty"`  // PE: timestamp and size; ELF: build id; Mach-O: UUID
+
+	// System is what an ELF or Mach-O file was built for, such as Android or iOS, unless that is Linux or macOS. Since feature level 21.
+	System string `json:"system,omitempty"`
 }
 
 // A FileKind is what the content of a file is.

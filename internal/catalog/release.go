@@ -24,6 +24,9 @@ type Acceptance struct {
 	By     string    `json:"by,omitempty"`
 	At     time.Time `json:"at,omitzero"`      // when the gap was accepted
 	Reason string    `json:"reason,omitempty"` // why the gap was accepted
+
+	// KnownSystem says that Linux in the pattern excludes Android, and macOS excludes iOS. Since feature level 21.
+	KnownSystem bool `json:"known_system,omitempty"`
 }
 
 // Scoped reports whether a applies only to one file, in one version and its descendants.
@@ -64,4 +67,7 @@ type LastingGap struct {
 
 	// Count is the number of binaries with this name and platform needed to close the gap. It is 0 if only line information is missing.
 	Count int `json:"count,omitempty"`
+
+	// KnownSystem says that Linux as System excludes Android, and macOS excludes iOS. Since feature level 21.
+	KnownSystem bool `json:"known_system,omitempty"`
 }

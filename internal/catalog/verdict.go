@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"slices"
 	"strings"
 
 	"symkeep/internal/symid"
@@ -108,6 +109,20 @@ type FileReport struct {
 	Findings []Finding   `json:"findings,omitempty"`
 	Quality  []Quality   `json:"quality,omitempty"` // each once, in the order of the constants
 	Coverage Coverage    `json:"coverage,omitzero"` // stored from feature level 8 on
+}
+
+// HasSystem reports whether the IDs of a slice name its system.
+func (r FileReport) HasSystem() bool {
+	return slices.ContainsFunc(r.IDs, func(ids IDs) bool { return ids.System != "" })
+}
+
+// WithoutSystems returns a copy of all in the form that the catalog stores below feature level 21.
+func WithoutSystems(all []IDs) []IDs {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].System = ""
+	}
+	return all
 }
 
 // A Candidate is one file that a key may be answered with.

@@ -109,7 +109,11 @@ func elfIDs(f *elf.File, b symid.BuildID) []catalog.IDs {
 	}
 	var all []catalog.IDs
 	for _, d := range forms {
-		all = append(all, catalog.IDs{Arch: f.Arch(), BuildID: b.String(), CodeID: b.String(), DebugID: d.String()})
+		ids := catalog.IDs{Arch: f.Arch(), BuildID: b.String(), CodeID: b.String(), DebugID: d.String()}
+		if f.Android() {
+			ids.System = "Android"
+		}
+		all = append(all, ids)
 	}
 	return all
 }

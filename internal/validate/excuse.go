@@ -59,6 +59,10 @@ func LacksLines(findings []catalog.Finding) bool { return slices.ContainsFunc(fi
 
 // reportsGap reports whether a finding is about missing line information or a missing ID, and no other package has closed that gap.
 func reportsGap(f catalog.Finding) bool {
-	foundElsewhere := f.Severity == catalog.Info && len(f.NeededKeys()) > 0
-	return reportsMissingID(f.Code) || reportsMissingLines(f.Code) && !foundElsewhere
+	return reportsMissingID(f.Code) || reportsMissingLines(f.Code) && !IsFoundElsewhere(f)
+}
+
+// IsFoundElsewhere reports whether a finding says that another package has the missing debug file.
+func IsFoundElsewhere(f catalog.Finding) bool {
+	return reportsMissingLines(f.Code) && f.Severity == catalog.Info && len(f.NeededKeys()) > 0
 }

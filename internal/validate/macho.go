@@ -71,7 +71,7 @@ func machoClass(f *macho.File) Class {
 
 func (id *Identity) addSlice(f *macho.File, sl *macho.Slice, name string) {
 	debug := symid.DebugID{GUID: sl.UUID}
-	id.IDs = append(id.IDs, catalog.IDs{Arch: sl.Arch(), DebugID: debug.String(), CodeID: strings.ToLower(sl.UUID.String())})
+	id.IDs = append(id.IDs, catalog.IDs{Arch: sl.Arch(), DebugID: debug.String(), CodeID: strings.ToLower(sl.UUID.String()), System: sl.System()})
 	if symid.CheckName(name) != nil {
 		return
 	}

@@ -87,6 +87,9 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 	for _, note := range r.PinNotes {
 		render.Wrap(o.notes(env), "warning: ", note)
 	}
+	if len(r.Retry) > 0 && !o.json { // even with --quiet, because someone must act
+		fmt.Fprintln(env.Stderr, "note: "+retryNote(r.Retry))
+	}
 	_ = o.readers.Write(render.Unguarded(env.Stderr), o.diagnostics(r)) // before the report, so that the verdict stays the last line of a log
 	err = o.write(env, r)
 	if errors.Is(err, syscall.EPIPE) {
@@ -104,6 +107,15 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 		return errors.Join(noSourcesError(r.Sources), err)
 	}
 	return err
+}
+
+// retryNote tells how to repair the packages that failed because they were pushed before their debug files.
+func retryNote(ids []catalog.PackageID) string {
+	command := "symkeep package retry"
+	for _, id := range ids {
+		command += " " + string(id)
+	}
+	return fmt.Sprintf("%s failed without these debug files, so run `%s`", render.Count(len(ids), "earlier package"), command)
 }
 
 // notes returns the stream for remarks that only people need.

@@ -63,8 +63,14 @@ func peekAll(v []byte) string {
 	return fmt.Sprintf("%q %q %v", [][]byte{kind, debugID, quality, platformKind, arch, schema.PeekSource(v)}, path, err)
 }
 
+// rowWithSystems is not in the golden file, because it needs feature level 21.
+func rowWithSystems() schema.FileRow {
+	ids := []catalog.IDs{{Arch: "x64", DebugID: "AB", System: "iOS simulator"}, {Arch: "arm64", DebugID: "CD"}}
+	return schema.FileRow{FileFacts: schema.FileFacts{Path: "App", Token: 1, Report: &catalog.FileReport{Kind: catalog.KindMachO, IDs: ids}}}
+}
+
 func TestCompactRowsReadLikeJSON(t *testing.T) {
-	for _, row := range sampleRows() {
+	for _, row := range append(sampleRows(), rowWithSystems()) {
 		compact, plain := row.EncodeCompact(), row.Encode()
 		if got, want := schema.DecodeFile(compact), schema.DecodeFile(plain); !reflect.DeepEqual(got, want) {
 			t.Errorf("DecodeFile = %q, want %q", got.Encode(), want.Encode())
@@ -98,7 +104,7 @@ func TestCompactRowsGolden(t *testing.T) {
 func TestCompactRowsCoverAllFields(t *testing.T) {
 	for typ, want := range map[reflect.Type]int{
 		reflect.TypeFor[catalog.FileReport](): 8,
-		reflect.TypeFor[catalog.IDs]():        4,
+		reflect.TypeFor[catalog.IDs]():        5,
 		reflect.TypeFor[catalog.RankedKey]():  2,
 		reflect.TypeFor[catalog.Coverage]():   2,
 		reflect.TypeFor[symid.Key]():          4,

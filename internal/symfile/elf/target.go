@@ -10,12 +10,15 @@ const (
 // Hosted reports whether the file provably runs as a process of an operating system. Firmware and boot loaders don't, although some have
 // a dynamic section and an interpreter.
 func (f *File) Hosted() bool {
-	if f.GoProgram() || f.Section(".note.ABI-tag") != nil || f.Section(".note.android.ident") != nil {
+	if f.GoProgram() || f.Section(".note.ABI-tag") != nil || f.Android() {
 		return true
 	}
 	_, needsLibrary := f.dynamicValue(tagNeeded)
 	return needsLibrary
 }
+
+// Android reports whether the file has the note that the startup code of the Android NDK adds to programs and libraries.
+func (f *File) Android() bool { return f.Section(".note.android.ident") != nil }
 
 // LinuxKernel reports whether the file is vmlinux or a kernel module, or the debug file of one.
 // Source: Linux, RO_DATA in include/asm-generic/vmlinux.lds.h.

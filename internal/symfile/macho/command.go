@@ -83,6 +83,9 @@ func (s *Slice) command(kind uint32, b []byte, at int64) error {
 		if tools := o.Uint32(b[20:]); uint64(len(b)) != 24+8*uint64(tools) {
 			return damaged(at+4, "size of the LC_BUILD_VERSION command", fmt.Sprint(len(b)), fmt.Sprintf("24, plus 8 for each of its %d tools", tools))
 		}
+		s.notePlatform(o.Uint32(b[8:]))
+	case cmdMinIOS, cmdMinTVOS, cmdMinWatchOS:
+		s.noteMinVersion(kind)
 	case cmdUUID:
 		if !s.HasUUID {
 			s.UUID, s.HasUUID = [16]byte(b[8:24]), true

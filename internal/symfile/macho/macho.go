@@ -75,6 +75,7 @@ type Slice struct {
 	InstallName string // the path by which programs load a dylib
 
 	r              io.ReaderAt
+	platform       uint32 // see System
 	commandsEnd    uint64 // where the load commands end
 	symOff, symNum uint32
 	strOff, strLen uint32

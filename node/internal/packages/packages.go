@@ -29,6 +29,8 @@ type Config struct {
 
 	// DescribeFailures sets the Failure of the packages in a list. It may be nil.
 	DescribeFailures func(context.Context, []catalog.Package) error
+	// Retryable returns the failed packages that a good package has supplied with debug files. It may be nil.
+	Retryable func(context.Context, catalog.Package) ([]catalog.PackageID, error)
 }
 
 // A Service shows and changes packages. It is safe for concurrent use.
@@ -76,6 +78,9 @@ func (s *Service) PackageStatus(ctx context.Context, id catalog.PackageID, wait 
 			st.LeaseOut = s.cfg.Locator.AwaitVisible(ctx, p.VerdictIndex)
 			st.Visible = ctx.Err() == nil // a wait that was cut short proves nothing
 			st.PinNotes, err = s.pinNotes(p)
+		}
+		if err == nil && st.Visible && p.State == catalog.StateGood && s.cfg.Retryable != nil {
+			st.Retry, err = s.cfg.Retryable(ctx, p)
 		}
 	}
 	return st, err

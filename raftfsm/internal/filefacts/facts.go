@@ -24,23 +24,28 @@ type Facts struct {
 const (
 	withoutReport = 1
 	withReport    = 2
+	withSystems   = 3 // a report whose IDs each end with their system; from feature level 21 on, and only if one of them has a system
 )
 
 var errMalformed = errors.New("truncated or malformed compact row")
 
 // IsCompact reports whether data is in this encoding, as opposed to JSON.
 func IsCompact(data []byte) bool {
-	return len(data) > 0 && (data[0] == withoutReport || data[0] == withReport)
+	return len(data) > 0 && data[0] >= withoutReport && data[0] <= withSystems
 }
 
 // Append appends the encoded facts to dst. The fields that catalog scans need come first.
 func Append(dst []byte, f Facts) []byte {
 	e := encoder{data: dst}
-	if f.Report == nil {
+	switch {
+	case f.Report == nil:
 		e.number(withoutReport)
-	} else {
+	case f.Report.HasSystem():
+		e.number(withSystems)
+		e.summary(f.Report, true)
+	default:
 		e.number(withReport)
-		e.summary(f.Report)
+		e.summary(f.Report, false)
 	}
 	e.text(f.Path)
 	e.history.addPath(validUTF8(f.Path))
@@ -101,7 +106,9 @@ func (d *decoder) hasReport() bool {
 	if !IsCompact(d.data) {
 		d.fail()
 	}
-	return d.number() == withReport
+	format := d.number()
+	d.hasSystems = format == withSystems
+	return format == withReport || d.hasSystems
 }
 
 // paths reads the file's path and source path.
@@ -112,7 +119,7 @@ func (d *decoder) paths() (path, source string) {
 }
 
 // summary appends the kind, architecture, qualities and IDs of r.
-func (e *encoder) summary(r *catalog.FileReport) {
+func (e *encoder) summary(r *catalog.FileReport, hasSystems bool) {
 	e.text(string(r.Kind))
 	e.text(r.Arch)
 	e.number(uint64(len(r.Quality)))
@@ -125,6 +132,9 @@ func (e *encoder) summary(r *catalog.FileReport) {
 		e.text(ids.BuildID)
 		e.text(ids.DebugID)
 		e.text(ids.CodeID)
+		if hasSystems {
+			e.text(ids.System)
+		}
 	}
 }
 
@@ -143,6 +153,9 @@ func (d *decoder) summary() (r catalog.FileReport) {
 		ids.BuildID = d.text()
 		ids.DebugID = d.text()
 		ids.CodeID = d.text()
+		if d.hasSystems {
+			ids.System = d.text()
+		}
 	}
 	return r
 }

@@ -109,6 +109,8 @@ func (e *encoder) hex(form int, digits string) {
 
 // A decoder returns zero values after its first error.
 type decoder struct {
+	hasSystems bool // see withSystems
+
 	data    []byte
 	history history
 	err     error

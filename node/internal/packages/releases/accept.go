@@ -68,6 +68,7 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	now := time.Now().UTC().Truncate(time.Second)
 	for i := range list {
 		list[i].By, list[i].At, list[i].Reason = by, now, q.Reason
+		list[i].KnownSystem = s.fsm.Raised() && namesSystemWithRelatives(list[i].Pattern)
 		if err := list[i].Validate(); err != nil {
 			return api.Acceptances{}, err
 		}

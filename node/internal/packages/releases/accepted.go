@@ -79,19 +79,28 @@ func (r *report) acceptanceOf(g gap, file string) *catalog.Acceptance {
 	if r.accepted.isEmpty() || !g.kind.Acceptable() || file == "" {
 		return nil
 	}
-	if a := r.scopedAcceptanceOf(g, file); a != nil {
+	a := r.findAcceptance(g, file, func(*catalog.Acceptance) bool { return true })
+	if a != nil || g.formerSystem == "" {
+		return a
+	}
+	g.platform.system = g.formerSystem
+	return r.findAcceptance(g, file, func(a *catalog.Acceptance) bool { return !a.KnownSystem })
+}
+
+func (r *report) findAcceptance(g gap, file string, isUsable func(*catalog.Acceptance) bool) *catalog.Acceptance {
+	if a := r.scopedAcceptanceOf(g, file); a != nil && isUsable(a) {
 		return a
 	}
 	for _, key := range singleGaps(g.kind, g.platform.String(), path.Base(file), r.Version) {
 		for _, a := range r.accepted.single[key] {
-			if !r.acceptsOtherProgram(a, g, file) && isSameLoss(a, g, r.Version) {
+			if isUsable(a) && !r.acceptsOtherProgram(a, g, file) && isSameLoss(a, g, r.Version) {
 				return a
 			}
 		}
 	}
 	s := newGapFile(g, file)
 	for _, p := range r.accepted.patterns {
-		if p.matches(s, r.names) {
+		if isUsable(p.Acceptance) && p.matches(s, r.names) {
 			return p.Acceptance
 		}
 	}

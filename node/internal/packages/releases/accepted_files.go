@@ -163,6 +163,10 @@ func (x *assignment) hasAny(keys []fileKey) bool {
 			file := path.Join(path.Dir(g.main.path), g.main.name)
 			for _, key := range fileKeys(g.String(), file, g.main.from.Version) {
 				x.present[key] = true
+				if g.formerSystem != "" {
+					key.platform = g.formerName()
+					x.present[key] = true
+				}
 			}
 		}
 	}

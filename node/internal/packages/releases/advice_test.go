@@ -30,6 +30,7 @@ func (w *world) wantCommands(t *testing.T, product, version string, want ...stri
 
 func TestAdviceOnPinnedFailure(t *testing.T) {
 	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.inCI = true
 	failed := w.push("app", "1 failed a test tag=v1")
 	good := w.push("app", "1 good a")
 	id := string(failed)

@@ -95,6 +95,7 @@ func TestWhatTurnsRed(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorldWithPins(t, raftfsm.MaxFeature)
+			w.inCI = true
 			for i, step := range strings.Split(history, ", ") {
 				if pause, err := time.ParseDuration(step); err == nil {
 					time.Sleep(pause)
@@ -227,6 +228,7 @@ func (m *ciMonth) plant(version, labels, till string) {
 func TestMonthOfCI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &ciMonth{world: newWorldWithPins(t, raftfsm.MaxFeature), t: t, rnd: rand.New(rand.NewPCG(1, 2))}
+		m.inCI = true
 		for day := 1; day <= fulltest.Rounds(8, 30); day++ {
 			m.normalDay(day)
 		}
@@ -240,6 +242,7 @@ func TestMonthOfCI(t *testing.T) {
 func TestOnlyItsOwnVersionFixesARelease(t *testing.T) {
 	for _, givenUp := range []bool{false, true} {
 		w := newWorldWithPins(t, raftfsm.MaxFeature)
+		w.inCI = true
 		hotfix := w.push("app", "1.3.1 failed a tag=v1.3.1")
 		if givenUp {
 			w.Apply(raftfsm.PinPackage{Package: hotfix})

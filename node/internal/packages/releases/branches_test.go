@@ -29,7 +29,7 @@ func TestFixedBaselines(t *testing.T) {
 		"backport":                 "1.4.0 good a, 2.0.0 good a, 2.1.0 good a, 1.4.1 good a m, 2.1.1 good a, 2.0.0 < 1.4.0, 2.0.0 =, 2.1.0 =, 2.1.1 =",
 		"push after a backport":    "1.4.0 good a b, 2.0.0 good a, 1.4.1 good a b m, 2.0.0 good b, 2.0.0 =",
 		"first version":            "2.0 good a, 1.0 good a b, 1.1 good a, 2.0 good c, 2.0 <, 2.0 =",
-		"failed first push":        "1.0 good a, 2.0 failed a, 2.0 < 1.0, 1.1 good a b, 2.0 good a, 2.0 = +not-pushed[b]",
+		"failed first push":        "1.0 good a, 2.0 failed a JOB=b/1, 2.0 < 1.0, 1.1 good a b, 2.0 good a JOB=b/2, 2.0 = +not-pushed[b]",
 		"slow job of the baseline": "1 good a, 2 good a, 3 good a, 1 good b, 3 = not-pushed[b]",
 		"later import":             "2.0 good a, 1.0 good a b imported-from=x, 2.0 =",
 		"imported version":         "1.0 good a, 2.0 good a imported-from=x, 2.1 good a, 1.1 good a m, 2.0 < 1.1, 2.1 =",

@@ -38,6 +38,7 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 	if err != nil {
 		return api.Release{}, err
 	}
+	q.Shipped = s.shippedFilesFor(&selected.version, q.Shipped)
 	if err := s.matchShipment(ctx, selected, q); err != nil {
 		return api.Release{}, err
 	}
@@ -254,13 +255,17 @@ func (c *checker) checkPackages() {
 			continue
 		}
 		c.noteLinesGaps(f)
-		g := gap{kind: api.GapFailed, pkg: f.ID, text: "The push failed.", next: c.adviceOnFailure(f.ID)}
+		g := gap{kind: api.GapFailed, pkg: f.ID, text: "The push failed.", next: c.adviceOnFailure(f.Package)}
 		switch {
 		case f.State == catalog.StateExpired:
 			g.awaited = true
 			g.text, g.next = "A push was interrupted.", "Rerun the job, or "+render.AdviceIgnore.Text(string(f.ID))+"."+adviceToDiscard(f.ID)
 		case f.State == catalog.StateStuck:
 			g.text, g.next = "No node could validate the push.", render.AdviceRetry.Text(string(f.ID))+"."
+		case c.canRetry(f.content):
+			g.text, g.next = "The push failed without debug files that were pushed later.", render.AdviceRetry.Text(string(f.ID))+"."
+		case f.hasOtherBuild:
+			g.text, g.next = "The push failed with "+f.firstError()+"."+otherBuildText, c.adviceOnOtherBuild(f.ID)
 		case f.firstErr != "":
 			g.text = "The push failed with " + f.firstErr + "."
 		}
@@ -293,21 +298,27 @@ func adviceToDiscard(id catalog.PackageID) string {
 	return " If the push is not needed, " + render.AdviceDiscard.Text(string(id)) + "."
 }
 
-// adviceOnFailure explains how to fix or delete a failed package. It reads the row again, because cached contents may have an old pin.
-func (c *checker) adviceOnFailure(id catalog.PackageID) string {
-	advice := render.AdviceSeeErrors.Text(string(id)) + ", fix them, and push all its files again. If you do not need these files, "
+// adviceOnFailure explains how to fix or delete a failed package.
+func (c *checker) adviceOnFailure(p catalog.Package) string {
+	id := string(p.ID)
+	advice := render.AdviceSeeErrors.Text(id) + ", fix them, and push all its files again. If you do not need these files, "
+	if !c.isPinned(p.ID) {
+		return advice + render.AdviceDelete.Text(id) + "."
+	}
+	advice += render.AdviceUnpinDelete.Text(id, id) + "."
+	return advice + " Unpinning by ID leaves the rest of the release pinned. If you have given up " +
+		render.AdviceUnpinRelease.Text(render.CommandLine(p.Product, p.Version)) + " instead."
+}
+
+// isPinned reads the row of a package again, because cached contents may have an old pin.
+func (c *checker) isPinned(id catalog.PackageID) bool {
 	p, err := c.fsm.Package(id)
 	if !errors.Is(err, catalog.ErrNotFound) { // it may have just expired
 		c.err = cmp.Or(c.err, err)
 	}
 	pin, err := c.fsm.Pins(c.fsm.Settings()).Of(p)
 	c.err = cmp.Or(c.err, err)
-	if pin == "" {
-		return advice + render.AdviceDelete.Text(string(id)) + "."
-	}
-	advice += render.AdviceUnpinDelete.Text(string(id), string(id)) + "."
-	return advice + " Unpinning by ID leaves the rest of the release pinned. If you have given up " +
-		render.AdviceUnpinRelease.Text(render.CommandLine(p.Product, p.Version)) + " instead."
+	return pin != ""
 }
 
 // noteLinesGaps tells onGap which programs of a failed package lack line information, because accepting those gaps can fix the next push.
@@ -385,7 +396,7 @@ func (c *checker) checkHidden(g *program) {
 	if !isOtherBuild || c.isReplacedByPublished(p, other) {
 		return
 	}
-	x := gap{kind: api.GapSameID, platform: g.platform, folder: path.Dir(p.path), next: "Relink with a new timestamp or build ID and push again."}
+	x := gap{kind: api.GapSameID, platform: g.platform, formerSystem: g.formerSystem, folder: path.Dir(p.path), next: "Relink with a new timestamp or build ID and push again."}
 	origin := "another product"
 	if !c.readable.Excludes(other.from.Product) {
 		origin, x.pkg = other.from.Product+" "+other.from.Version, other.from.ID
@@ -436,6 +447,10 @@ func (c *checker) reportMissingLines(g *program) {
 	x.inside = c.distinctFolder(g)
 	if x.inside != "" {
 		x.text += " This affects the copy in " + x.inside + "."
+	}
+	if g.hasOtherBuild {
+		x.text += otherBuildText
+		x.next = c.adviceOnOtherBuild(g.main.from.ID)
 	}
 	x.next += adviceOnVendors
 	c.addGapUnlessUpstream(x, g.main.name, g.main.debugKeys())

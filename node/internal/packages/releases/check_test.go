@@ -25,6 +25,7 @@ type world struct {
 	*Service
 	at     time.Time
 	behind string
+	inCI   bool // each push without a JOB is a rerun of the earlier ones
 }
 
 func newWorld(t *testing.T) *world { return newWorldAt(t, raftfsm.MaxFeature) }
@@ -36,7 +37,9 @@ func newWorldAt(t *testing.T, level int) *world {
 }
 
 // elf returns a new build. A name that ends in - has no lines, a name with ? has no id, and a%9 has lines for 9 % of its code.
+// a@Android names its system.
 func (w *world) elf(name string) catalog.File {
+	name, system, _ := strings.Cut(name, "@")
 	name, share, measured := strings.Cut(name, "%")
 	name, noID := strings.CutSuffix(name, "?")
 	d := catalog.Digest(sha256.Sum256(fmt.Append(nil, name, w.at)))
@@ -45,6 +48,9 @@ func (w *world) elf(name string) catalog.File {
 		IDs: []catalog.IDs{{Arch: "x64", BuildID: build.String(), DebugID: fmt.Sprintf("%X0", d[:16])}}, Keys: []symid.Key{symid.BuildIDKey(build, symid.Executable, "")}}
 	if f.Path == name {
 		f.Quality = append(f.Quality, catalog.QualityLines)
+	}
+	if system != "" && w.FSM.Raised() {
+		f.IDs[0].System = system
 	}
 	if noID {
 		f.IDs = nil
@@ -99,6 +105,9 @@ func (w *world) addPackage(product, version, state string, labels map[string]str
 		keys.Reports = append(keys.Reports, catalog.FileReport{No: no, Kind: f.Kind, Arch: f.Arch, IDs: f.IDs, Quality: f.Quality, Coverage: f.Coverage, Keys: []catalog.RankedKey{{Key: f.Keys[0], Rank: 5}}})
 	}
 	job, run, _ := strings.Cut(labels["JOB"], "/")
+	if job == "" && w.inCI {
+		job, run = "build", "1."+string(id)
+	}
 	origin := &catalog.Origin{JobName: job, Run: run, Job: labels["URL"], Commit: labels["HEAD"], Branch: labels["BRANCH"], DefaultBranch: labels["DEFAULT"], Proposed: labels["PROPOSED"] != ""}
 	maps.DeleteFunc(labels, func(name, _ string) bool { return name == strings.ToUpper(name) })
 	w.Apply(raftfsm.OpenPackage{ID: id, Origin: origin, IdempotencyKey: string(id), Product: product, Version: version, Labels: labels, LeaseMillis: 1000})
@@ -118,6 +127,11 @@ func (w *world) addPackage(product, version, state string, labels map[string]str
 	keys.Token = w.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
 	verdict.Token = keys.Token
 	w.Apply(keys)
+	if state == "lineless" { // it fails only because of the findings of its files
+		for no, f := range files {
+			w.Apply(raftfsm.AddFindings{Package: id, Token: keys.Token, File: no, Findings: f.Findings})
+		}
+	}
 	w.Apply(verdict)
 	if state == "deleted" {
 		w.Apply(raftfsm.DeletePackage{Package: id})
@@ -164,6 +178,7 @@ func TestGaps(t *testing.T) {
 		{"2.3 good app- tool- _internal/libpython3.12.so", "no-lines[app tool]"},
 		{"2.3 good a- release-ignore=l*", "no-lines[a]"},
 	} {
+		w.inCI = strings.HasPrefix(tt.pushes, "2.3 ") // these histories have reruns
 		for text := range strings.SplitSeq(tt.pushes, ", ") {
 			w.push(tt.pushes, text)
 		}
@@ -207,6 +222,7 @@ func TestImportLabelsAreNoVariant(t *testing.T) {
 
 func TestShippedBuilds(t *testing.T) {
 	w := newWorld(t)
+	w.inCI = true
 	w.push("app", "1 good a-")
 	replaced := w.elf("a-")
 	w.push("app", "1 good a")
@@ -234,6 +250,7 @@ func TestOutdatedNode(t *testing.T) {
 
 func TestUnfixedFailures(t *testing.T) {
 	w := newWorld(t)
+	w.inCI = true
 	want := func(after string, n int) {
 		t.Helper()
 		if got, err := w.UnfixedFailures(t.Context()); err != nil || len(got.Packages) != n || n > 0 && got.Packages[0].IdempotencyKey != "" {

@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,8 +25,12 @@ func (c *checker) compare(baselines []*release) {
 	if len(c.unchanged) > 0 {
 		c.comparison = c.compareWith(baselines, programs)
 	}
+	successors := map[*program]*program{}
+	for g, old := range c.before {
+		successors[old] = g
+	}
 	for _, old := range c.expected {
-		c.row(old.platform).Expected++
+		c.row(cmp.Or(successors[old], old).platform).Expected++ // the platform of old may be vague
 	}
 	c.beginAssignment(programs)
 	for _, g := range programs {

@@ -26,7 +26,7 @@ func (r *release) compareWith(baselines []*release, programs []*program) compari
 		for _, f := range b.failures { // a platform whose push failed in the baseline is still expected
 			known := platformsOf(c.expected)
 			for _, g := range f.missing {
-				if g.arch != "" && !slices.Contains(known, g.String()) {
+				if g.arch != "" && !slices.Contains(known, g.String()) && !slices.ContainsFunc(c.expected, g.mayBeVagueFormOf) {
 					c.expected = append(c.expected, g)
 				}
 			}
@@ -84,7 +84,7 @@ func unpaired(programs, others []*program) []*program {
 func (c comparison) lasting(r *release) (gaps []catalog.LastingGap) {
 	add := func(old *program, count int) {
 		gap := catalog.LastingGap{Version: old.main.from.Version, System: old.system, Arch: old.arch, Path: old.main.path, Name: old.main.name,
-			With: old.main.from.with, Count: count}
+			With: old.main.from.with, Count: count, KnownSystem: old.knowsSystem()}
 		if p := old.debugPart(); p != nil {
 			gap.Coverage = p.coverage
 		}
@@ -122,6 +122,7 @@ func (r *release) lastingPrograms(present []*program) (vanished, withLines []*pr
 	for _, gap := range r.lasting {
 		p := &part{platform: platform{gap.System, gap.Arch}, path: gap.Path, name: gap.Name, stem: catalog.Stem(gap.Name),
 			coverage: gap.Coverage, lines: gap.Count == 0 || !gap.Coverage.IsZero(), from: &content{Package: catalog.Package{Version: gap.Version}, with: gap.With}}
+		p.knowsSystem = gap.KnownSystem
 		p.markCompilerLibrary()
 		g := &program{platform: p.platform, main: p, parts: []*part{p}, remembered: true}
 		switch {
@@ -137,6 +138,9 @@ func (r *release) lastingPrograms(present []*program) (vanished, withLines []*pr
 // nameCounts counts the programs that pairPrograms may pair, by platform and either stem or family.
 type nameCounts struct{ stems, families map[[2]string]int }
 
+// relativeTo begins the platform under which nameCounts counts a program a second time, for the vague programs that match it.
+const relativeTo = "relative to "
+
 // countNames counts programs by platform and name.
 func countNames(programs []*program) nameCounts {
 	n := nameCounts{map[[2]string]int{}, map[[2]string]int{}}
@@ -149,9 +153,16 @@ func countNames(programs []*program) nameCounts {
 func (n nameCounts) add(g *program) {
 	n.stems[[2]string{g.String(), g.main.stem}]++
 	n.families[[2]string{g.String(), g.family()}]++
+	if former := g.formerName(); former != "" {
+		n.stems[[2]string{relativeTo + former, g.main.stem}]++
+		n.families[[2]string{relativeTo + former, g.family()}]++
+	}
 }
 
 // of returns how many of the counted programs have the same platform and name as g.
 func (n nameCounts) of(g *program) int {
-	return max(n.stems[[2]string{g.String(), g.main.stem}], n.families[[2]string{g.String(), g.family()}])
+	count := func(counts map[[2]string]int, name string) int {
+		return counts[[2]string{g.String(), name}] + counts[[2]string{relativeTo + g.vagueName(), name}]
+	}
+	return max(count(n.stems, g.main.stem), count(n.families, g.family()))
 }

@@ -20,6 +20,9 @@ type content struct {
 	job, run string // as in catalog.Origin
 	parts    []part
 	firstErr string // the first error that is no consequence of another one
+
+	lacksOnlyLines bool // all its errors are validate.CodeNoLines
+	followsRaise   bool // it was pushed at feature level 21
 }
 
 // A part is a program or a debug file, or one slice of a universal file.
@@ -49,6 +52,14 @@ type part struct {
 	displaced      bool // another product owns its id
 	ambiguous      bool // a finding says that another program has, or may have, the same key
 	published      bool // it has the finding validate.CodePublished
+	needsLines     bool // it has the error validate.CodeNoLines
+	excused        bool // a finding says that it needs no debug information, or that another package has it
+	corrupt        bool // an error says that some of it cannot be read
+
+	// See system.go.
+	recordedSystem string // as in catalog.IDs
+	formerSystem   string // Linux or macOS, if only recordedSystem has shown that it is for a relative
+	knowsSystem    bool   // it would have a recordedSystem if it were for a relative
 }
 
 // shippedPrograms returns the programs in files that a client has read.
@@ -91,8 +102,10 @@ func newContent(p catalog.Package, files []catalog.File) *content {
 		}
 	}
 	c.firstErr = cmp.Or(cause, consequence)
+	c.lacksOnlyLines = cause == "" && consequence != "" && !slices.ContainsFunc(p.Findings, isError)
 	c.dropBuildSystemFiles()
 	refineSystems(c.parts, p.Labels)
+	applyRecordedSystems(c.parts)
 	c.pairReadyToRun()
 	c.dropBundledDependencies()
 	c.markLaunchers()
@@ -121,6 +134,7 @@ func (c *content) addFile(f catalog.File) {
 		ids := catalog.IDs{Arch: arch}
 		if i := slices.IndexFunc(f.IDs, func(ids catalog.IDs) bool { return ids.Arch == arch || arch == f.Arch }); i >= 0 {
 			ids.DebugID, ids.CodeID, ids.BuildID = f.IDs[i].DebugID, f.IDs[i].CodeID, f.IDs[i].BuildID
+			ids.System = f.IDs[i].System
 		}
 		p := newPart(f, ids)
 		p.from = c
@@ -134,6 +148,7 @@ func newPart(f catalog.File, ids catalog.IDs) part {
 	p.lines, p.sources, p.names = has(catalog.QualityLines) && !p.warned, has(catalog.QualitySources), has(catalog.QualityPublic)
 	p.types, p.displaced = has(catalog.QualityTypes), hasCode(f, "GEN-OWNER")
 	p.buildID = fullBuildID(f.Kind, ids)
+	p.recordedSystem, p.corrupt = ids.System, validate.IsCorrupt(f.Findings)
 	p.unwind, p.coverage = has(catalog.QualityUnwind), f.Coverage
 	p.unlinked = hasCode(f, "ELF-NODEBUG", "ELF-NOLINES", "PE-NODEBUG-LINK", "WASM-NODBG") && !hasCode(f, "ELF-DLINK-MISSING")
 	p.published = hasCode(f, validate.CodePublished)
@@ -199,10 +214,13 @@ func (p *part) wantPDB(name string, id symid.DebugID) {
 
 // addFinding reads what only the findings record, such as the name of the PDB of an image.
 func (p *part) addFinding(x catalog.Finding) {
+	p.corrupt = p.corrupt || isError(x) && validate.HasTrait(x.Code, validate.Lost|validate.Unreadable)
+	p.excused = p.excused || validate.IsExcused(x) || validate.IsFoundElsewhere(x)
 	switch {
 	case x.Code == catalog.CodeAltLink:
 		p.dwz = x.NeededKeys()
 	case validate.HasTrait(x.Code, validate.OwnDebugInfoMissing):
+		p.needsLines = p.needsLines || x.Code == validate.CodeNoLines && isError(x)
 		p.noCode = p.noCode || x.Reason() == catalog.ReasonNoCode
 		elsewhere := x.NeededKeys()
 		p.warned = p.warned || x.Severity != catalog.Info || validate.IsExcused(x) || len(elsewhere) > 0

@@ -22,6 +22,8 @@ type failure struct {
 	missing []*program
 	helped  bool // a later package has some of the programs
 	fixed   bool // later packages have all of them
+
+	hasOtherBuild bool // as in program, for one that is missing
 }
 
 func newFailure(c *content) *failure {
@@ -61,9 +63,10 @@ func (f *failure) isKnownOtherJob(later *content) bool {
 
 // fixWithJob is fixWith for a caller that knows whether later may come from another job.
 func (f *failure) fixWithJob(later *content, otherJob bool) bool {
-	if f.fixed || !f.sameVariant(later) {
+	if f.fixed || !f.sameVariant(later) && !f.followsRaise {
 		return false
 	}
+	otherJob = otherJob || !f.sameVariant(later)
 	if len(f.missing) == 0 { // no file says what the job builds
 		f.fixed = !otherJob && maps.Equal(f.variant, later.variant) && (f.State != catalog.StateExpired || later.Files >= f.Files)
 		return f.fixed
@@ -86,7 +89,13 @@ func (f *failure) fixWithJob(later *content, otherJob bool) bool {
 		if otherJob { // only the same build helps
 			return slices.ContainsFunc(has[name(g)], func(o *program) bool { return o.main.sameBuild(g.main) && g.isFixedBy(o) })
 		}
-		return archives[g.main.path] || slices.ContainsFunc(has[name(g)], g.isFixedBy)
+		hasSameName := slices.ContainsFunc(has[name(g)], g.isFixedBy)
+		if hasSameName && g.needsRerun(later) {
+			hasSameBuild := slices.ContainsFunc(has[name(g)], func(o *program) bool { return g.isSameBuildAs(o) && g.isFixedBy(o) })
+			f.hasOtherBuild = f.hasOtherBuild || !hasSameBuild
+			return hasSameBuild
+		}
+		return archives[g.main.path] || hasSameName
 	})
 	f.fixed = len(f.missing) == 0
 	helps := len(f.missing) < before
@@ -103,7 +112,8 @@ func (f *failure) lacksOnly(waived map[*program]bool) bool {
 func (f *failure) repeats(earlier *failure) bool {
 	return f.State == earlier.State && f.State != catalog.StateExpired && f.Product == earlier.Product && f.Version == earlier.Version &&
 		f.with == earlier.with && slices.EqualFunc(f.missing, earlier.missing, func(a, b *program) bool {
-		return a.main.path == b.main.path && a.platform == b.platform && a.main.image == b.main.image
+		sameFile := a.main.path == b.main.path && a.platform == b.platform && a.main.image == b.main.image
+		return sameFile && (b.isSameBuildAs(a) || !b.needsRerun(f.content))
 	})
 }
 
@@ -112,7 +122,7 @@ func (g *program) isFixedBy(o *program) bool {
 	if g.system == "" && path.Ext(g.main.name) == "" && (o.system == windows || o.system == dotNET) {
 		return false // app.exe is not the unreadable file app
 	}
-	return g.mayBe(o.platform) && (o.main.image || !g.main.image)
+	return g.mayBeOn(o) && (o.main.image || !g.main.image)
 }
 
 const (

@@ -97,6 +97,7 @@ func inventoryOf(programs []*program) []catalog.InventoryEntry {
 			continue
 		}
 		entry := catalog.InventoryEntry{System: g.system, Arch: g.arch, Path: g.main.path, Name: g.main.name, With: g.main.from.with, Image: g.main.image}
+		entry.KnownSystem = g.knowsSystem()
 		if debug := g.debugPart(); debug != nil {
 			entry.Lines, entry.Coverage = true, debug.coverage
 		}
@@ -119,7 +120,7 @@ func programsOfInventory(inventory []catalog.InventoryEntry, v *version) (progra
 	for _, e := range inventory {
 		p := &part{
 			platform: platform{e.System, e.Arch}, path: e.Path, name: e.Name, stem: catalog.Stem(e.Name), id: unknownID,
-			image: e.Image, lines: e.Lines, coverage: e.Coverage, from: &content{Package: row, with: e.With},
+			image: e.Image, lines: e.Lines, coverage: e.Coverage, knowsSystem: e.KnownSystem, from: &content{Package: row, with: e.With},
 		}
 		p.markCompilerLibrary()
 		programs = append(programs, &program{platform: p.platform, main: p, parts: []*part{p}})

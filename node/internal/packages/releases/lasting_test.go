@@ -105,6 +105,7 @@ func TestHistories(t *testing.T) {
 }
 
 func testHistories(t *testing.T, w *world) {
+	w.inCI = true
 	for i, steps := range []string{
 		"1 good a b, 2 good a, 3 good a c-, 2 = +not-pushed[b], 3 = +no-lines[c]not-pushed[b], 4 good a b c-, 4 = no-lines[c]",
 		"1 good a b, 2 good a, purge 1, 2 = not-pushed[b], purge 2, 3 good a, 3 = not-pushed[b], record, 3 good b, 3 =",

@@ -33,6 +33,7 @@ func (w *world) mustCheck(t *testing.T, q api.ReleaseRequest) api.Release {
 // TestOnlyMembersCount lists after each history which of its pushes the pin protects, and the gaps of version 1.
 func TestOnlyMembersCount(t *testing.T) {
 	w := newWorldWithPins(t, raftfsm.MaxFeature)
+	w.inCI = true
 	const release, later = " tag=v1 commit=aaaaaaa", " branch=main commit=bbbbbbb"
 	for _, tt := range []struct{ pushes, pinned, gaps string }{
 		{"1 good a-" + release + ", 1 good a" + later, "yn", "no-lines[a]"},

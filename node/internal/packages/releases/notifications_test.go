@@ -68,6 +68,7 @@ func newNotifyingWorld(t *testing.T, level int) *world {
 func TestFixedFailureIsAboutItsVerdict(t *testing.T) {
 	for _, level := range []int{raftfsm.PreviousFeature, raftfsm.MaxFeature} {
 		w := newNotifyingWorld(t, level)
+		w.inCI = true
 		for history, want := range map[string]string{
 			"1 failed a, retry 0, pass 0":                             "0 fixes 0",
 			"1 failed a, retry 0, fail 0, retry 0, pass 0":            "0 fixes 0",
@@ -115,27 +116,27 @@ func TestFixedFailureIsAboutItsVerdict(t *testing.T) {
 func TestCommitStatus(t *testing.T) {
 	w := newNotifyingWorld(t, raftfsm.MaxFeature)
 	for history, want := range map[string]int{
-		"1 good a, 1 good b":                             1,
-		"1 good a, 1 open b":                             0,
-		"1 good a, 1 failed b":                           1,
-		"1 failed a, 1 good b":                           0,
-		"1 failed a, 1 good a":                           1,
-		"1 failed a, 2 good a":                           1,
-		"1 failed a b, 1 good a":                         0,
-		"1 failed a b, 1 good a, 1 good b":               2,
-		"1 failed a, 1 failed b, 1 good b":               0,
-		"1 failed a JOB=debug/1, 1 good a JOB=release/1": 0,
-		"1 failed a JOB=debug/1, 2 good a JOB=release/1": 0,
-		"1 failed a JOB=debug/1, 1 good a JOB=debug/2":   1,
-		"1 failed a, 1 good b, delete 0":                 1,
-		"1 failed a, 1 good b, purge 0":                  1,
-		"1 failed a, delete 0":                           -1,
-		"1 failed a, 1 good a, delete 1":                 0,
-		"1 failed a, 1 good b, retry 0":                  0,
-		"1 failed a, 1 good b, retry 0, pass 0":          0,
-		"1 failed a, 1 good a, retry 0, fail 0":          1,
-		"1 failed a, 1 good a other=status":              0,
-		"1 good a, 1 failed b other=status":              0,
+		"1 good a, 1 good b":                                       1,
+		"1 good a, 1 open b":                                       0,
+		"1 good a, 1 failed b":                                     1,
+		"1 failed a, 1 good b":                                     0,
+		"1 failed a, 1 good a":                                     0,
+		"1 failed a JOB=b/1, 2 good a JOB=b/2":                     1,
+		"1 failed a b, 1 good a":                                   0,
+		"1 failed a b JOB=b/1, 1 good a JOB=b/2, 1 good b JOB=b/3": 2,
+		"1 failed a JOB=a/1, 1 failed b JOB=b/1, 1 good b JOB=b/2": 0,
+		"1 failed a JOB=debug/1, 1 good a JOB=release/1":           0,
+		"1 failed a JOB=debug/1, 2 good a JOB=release/1":           0,
+		"1 failed a JOB=debug/1, 1 good a JOB=debug/2":             1,
+		"1 failed a, 1 good b, delete 0":                           1,
+		"1 failed a, 1 good b, purge 0":                            1,
+		"1 failed a, delete 0":                                     -1,
+		"1 failed a JOB=b/1, 1 good a JOB=b/2, delete 1":           0,
+		"1 failed a, 1 good b, retry 0":                            0,
+		"1 failed a, 1 good b, retry 0, pass 0":                    0,
+		"1 failed a JOB=b/1, 1 good a JOB=b/2, retry 0, fail 0":    1,
+		"1 failed a, 1 good a other=status":                        0,
+		"1 good a, 1 failed b other=status":                        0,
 	} {
 		ids := w.playCommit(t, history)
 		p, _ := w.FSM.Package(ids[0])
@@ -162,10 +163,10 @@ func TestCommitStatusAfterRerun(t *testing.T) {
 		"1 failed app stray @jenkins1, 2 good app @jenkins2":           "green",
 		"1 failed a @gitlab1, 1 good b @gitlab2":                       "green",
 		"1 failed a @azure1, 1 good b @azure2":                         "green",
-		"1 failed a @gitlab1, 1 good a @gitlab1":                       "green",
 
-		"1 failed app stray, 1 good app":                         "red stray",
-		"1 failed app stray @github1, 1 good app @workflow":      "red stray",
+		"1 failed a @gitlab1, 1 good a @gitlab1":                 "red a",
+		"1 failed app stray, 1 good app":                         "red app stray",
+		"1 failed app stray @github1, 1 good app @workflow":      "red app stray",
 		"1 failed a @azure1, 1 good b @pipeline":                 "red a",
 		"1 failed server @github1, 1 good client @github2":       "red server",
 		"1 failed app-py310 @github1, 1 good app-py311 @github2": "red app-py310",

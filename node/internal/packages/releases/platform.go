@@ -102,8 +102,8 @@ func systemOf(kind catalog.FileKind, name string, ids catalog.IDs) string {
 	return linux
 }
 
-// relatives has the systems that use the format of Linux or macOS, by the words that reveal them. The catalog does not record the
-// system of an ELF or Mach-O file.
+// relatives has the systems that use the format of Linux or macOS, by the words that reveal them. See system.go for the files
+// that name their system.
 var relatives = map[string]map[string]string{
 	linux: {
 		"android": "Android", "apk": "Android", "aab": "Android", "aar": "Android", "jnilibs": "Android", "v8a": "Android", "armeabi": "Android",

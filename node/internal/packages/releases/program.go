@@ -20,6 +20,9 @@ type program struct {
 	replaced bool    // a later package has another build under the same path
 
 	remembered bool // made from a lasting gap, so it has no ids
+
+	formerSystem  string // as in part
+	hasOtherBuild bool   // it would be replaced if a CI system had identified a rerun
 }
 
 // join groups the files of packages into programs. The oldest package comes first.
@@ -66,7 +69,7 @@ func newProgram(main *part, parts []*part) *program {
 	g := &program{platform: main.platform, main: main, parts: parts}
 	for _, p := range parts {
 		if g.system == "" || p.system != "" && p.system != windows && relatives[p.system] == nil {
-			g.system = p.system
+			g.system, g.formerSystem = p.system, p.formerSystem
 		}
 		if p.image == main.image && p.kind != catalog.KindPE && p.arch == main.arch && p.from == main.from && len(p.name) < len(g.main.name) {
 			g.main = p // app, and not app.unstripped
@@ -86,18 +89,41 @@ func markReplaced(programs []*program) {
 		run string
 		place
 	}
-	later, used := map[place][]*content{}, map[repetition]bool{}
+	later, laterRelatives, used := map[place][]*program{}, map[place][]*program{}, map[repetition]bool{}
 	for _, g := range flawedFirst(programs) {
 		at, from := place{g.platform, g.main.place()}, g.main.from
-		i := slices.IndexFunc(later[at], func(c *content) bool {
+		mayRepeat := func(o *program) bool {
+			c := o.main.from
 			return c.ID > from.ID && c.sameVariant(from) && !c.otherJob(from) && !c.sameRun(from) && !used[repetition{c, from.run, at}]
-		})
-		if g.replaced = i >= 0; !g.replaced {
-			later[at] = append(later[at], from)
-		} else if from.run != "" { // a push repeats only one job of a matrix
-			used[repetition{later[at][i], from.run, at}] = true
+		}
+		replaces := func(o *program) bool {
+			hidesGap := g.hasLinesGap() && o.main.digest != g.main.digest && g.needsRerun(o.main.from)
+			return mayRepeat(o) && !hidesGap
+		}
+		candidates := later[at]
+		if g.isVague() && len(laterRelatives[at]) > 0 {
+			candidates = slices.Concat(candidates, laterRelatives[at])
+		}
+		i := slices.IndexFunc(candidates, replaces)
+		g.replaced = i >= 0
+		if g.replaced {
+			if from.run != "" { // a push repeats only one job of a matrix
+				used[repetition{candidates[i].main.from, from.run, at}] = true
+			}
+			continue
+		}
+		g.hasOtherBuild = slices.ContainsFunc(candidates, mayRepeat)
+		later[at] = append(later[at], g)
+		if g.formerSystem != "" {
+			former := place{g.formerPlatform(), at.path}
+			laterRelatives[former] = append(laterRelatives[former], g)
 		}
 	}
+}
+
+// hasLinesGap reports whether a program lacks line information that it needs, as far as its own files show.
+func (g *program) hasLinesGap() bool {
+	return g.debugPart() == nil && !g.main.excused && !g.isRuntime() && !g.needsNoLines()
 }
 
 // flawedFirst moves the programs without lines to the front of their run, because their job is the most likely to be repeated.
@@ -150,7 +176,7 @@ func (g *program) hasBreakpad() bool {
 
 // gap returns a gap of the program, for its name.
 func (g *program) gap(kind api.GapKind) gap {
-	return gap{kind: kind, platform: g.platform, folder: path.Dir(g.main.path)}
+	return gap{kind: kind, platform: g.platform, formerSystem: g.formerSystem, folder: path.Dir(g.main.path)}
 }
 
 var numberInName = regexp.MustCompile(`(^|[-_.])[0-9a-f]{7,}\b|[-_.]?v?\d+([._]\d+)+|[-_.](v|cp|py|abi)?\d+\b`)
@@ -172,41 +198,57 @@ func family(name, version string) string {
 // pairPrograms pairs the programs of an older version with those of a newer one, each at most once. The most similar come first, so
 // that the right one is left over if several have one name.
 func pairPrograms(older, newer []*program) map[*program]*program {
-	pairs, taken := map[*program]*program{}, map[*program]bool{}
+	x := pairing{older, newer, map[*program]*program{}, map[*program]bool{}}
+	exact := func(g *program) string { return "on " + g.String() } // not empty for an unknown platform
 	for _, name := range []func(*program) string{
-		func(g *program) string { return g.String() + "/" + g.main.path + g.main.from.with },
-		func(g *program) string { return g.String() + "/" + g.main.path },
+		func(g *program) string { return g.main.path + g.main.from.with },
+		func(g *program) string { return g.main.path },
 		func(g *program) string { // the name of an archive or folder may have the version
 			_, inside := catalog.SplitArchive(g.main.path)
-			return g.String() + "/" + strings.ReplaceAll(inside, g.main.from.Version, "") + g.main.from.with
+			return strings.ReplaceAll(inside, g.main.from.Version, "") + g.main.from.with
 		},
 		func(g *program) string { // lib/python3.12/
 			_, inside := catalog.SplitArchive(g.main.path)
-			return g.String() + "/" + numberInName.ReplaceAllString(path.Dir(inside), "") + "/" + g.main.name
+			return numberInName.ReplaceAllString(path.Dir(inside), "") + "/" + g.main.name
 		},
-		func(g *program) string { return g.String() + "/" + g.main.name },
-		func(g *program) string { return g.String() + "/" + g.main.stem },
-		func(g *program) string { return g.String() + "/" + g.family() + path.Ext(g.main.name) }, // python313.dll, and not python.exe
-		func(g *program) string { return g.String() + "/" + g.family() },
+		func(g *program) string { return g.main.name },
+		func(g *program) string { return g.main.stem },
+		func(g *program) string { return g.family() + path.Ext(g.main.name) }, // python313.dll, and not python.exe
+		func(g *program) string { return g.family() },
 	} {
-		if len(pairs) == min(len(older), len(newer)) {
-			break
-		}
-		free := map[string][]*program{}
-		for _, g := range newer {
-			if !taken[g] {
-				key := name(g)
-				free[key] = append(free[key], g)
-			}
-		}
-		for _, g := range older {
-			if pairs[g] != nil {
-				continue
-			}
-			if key := name(g); len(free[key]) > 0 {
-				pairs[g], taken[free[key][0]], free[key] = free[key][0], true, free[key][1:]
-			}
+		x.pairBy(name, exact, exact)
+		x.pairBy(name, (*program).vagueName, (*program).formerName)
+		x.pairBy(name, (*program).formerName, (*program).vagueName)
+	}
+	return x.pairs
+}
+
+// A pairing is the state of pairPrograms.
+type pairing struct {
+	older, newer []*program
+	pairs        map[*program]*program
+	taken        map[*program]bool // of newer
+}
+
+// pairBy pairs the remaining programs that have the same name and platform. It skips those for whose platform it gets "".
+func (x pairing) pairBy(name, olderPlatform, newerPlatform func(*program) string) {
+	isCandidate := func(g *program) bool { return x.pairs[g] == nil && olderPlatform(g) != "" }
+	if len(x.pairs) == len(x.newer) || !slices.ContainsFunc(x.older, isCandidate) {
+		return
+	}
+	free := map[[2]string][]*program{}
+	for _, g := range x.newer {
+		if on := newerPlatform(g); on != "" && !x.taken[g] {
+			key := [2]string{on, name(g)}
+			free[key] = append(free[key], g)
 		}
 	}
-	return pairs
+	for _, g := range x.older {
+		if len(free) == 0 || !isCandidate(g) {
+			continue
+		}
+		if key := [2]string{olderPlatform(g), name(g)}; len(free[key]) > 0 {
+			x.pairs[g], x.taken[free[key][0]], free[key] = free[key][0], true, free[key][1:]
+		}
+	}
 }

@@ -24,6 +24,7 @@ type gap struct {
 	awaited         bool   // as in api.ReleaseGap
 	folder          string // of the file, if only its name is reported
 	inside          string // as api.ReleaseGap.Folder
+	formerSystem    string // as in part
 }
 
 // A report collects the gaps of a version, and joins the files with the same gap.
@@ -110,6 +111,7 @@ func (r *report) addPackageGap(g gap, programs []*program) {
 		r.addGap(g, "")
 	}
 	for _, p := range programs {
+		g.formerSystem = p.formerSystem
 		g.platform, g.folder = p.platform, path.Dir(p.main.path)
 		r.addGap(g, p.main.name)
 		if !r.applyExemptions(g, p.main.name).ignored {
@@ -121,7 +123,7 @@ func (r *report) addPackageGap(g gap, programs []*program) {
 // isBlocked reports whether a program is in a package that is already a gap, such as a failed push. It must not also be reported as not
 // pushed, because a waiver for that gap would outlast the failure.
 func (r *report) isBlocked(g *program) bool {
-	return slices.ContainsFunc(r.blocked[g.family()], func(b *program) bool { return b.mayBe(g.platform) })
+	return slices.ContainsFunc(r.blocked[g.family()], func(b *program) bool { return b.mayBeOn(g) || g.mayBeVagueFormOf(b) })
 }
 
 // addNote reports something that does not fail the check. Unlike a gap, a note has no advice.
@@ -133,7 +135,7 @@ func (r *report) addNote(g gap, file string) {
 func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.ReleaseGap {
 	fullPath := path.Join(g.folder, file)
 	awaited := g.awaited && g.next != ""
-	g.folder, g.awaited = "", false
+	g.folder, g.formerSystem, g.awaited = "", "", false
 	at, ok := r.position[g]
 	if !ok {
 		at, r.position[g] = len(list), len(list)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -45,6 +46,46 @@ func (c *content) otherAttempt(o *content) bool {
 	}
 	a, b := c.jobURL(), o.jobURL()
 	return a != "" && buildNumber().ReplaceAllString(a, "/") == buildNumber().ReplaceAllString(b, "/")
+}
+
+// isRerunBy reports whether a CI system shows that a later package is from another attempt of the job.
+func (c *content) isRerunBy(later *content) bool {
+	hasOnlyNames := c.run+c.jobURL()+later.run+later.jobURL() == ""
+	return c.otherAttempt(later) || hasOnlyNames && c.job != "" && c.job == later.job
+}
+
+// needsRerun reports whether another build in a later package cannot take the place of a failed program or one without lines. One commit
+// may have several jobs that build files with the same name, such as two editions, and only a CI system can tell those from a rerun.
+func (g *program) needsRerun(later *content) bool {
+	earlier := g.main.from
+	wasRead := earlier.State != catalog.StateStuck && earlier.State != catalog.StateExpired && (g.main.id != "" || !g.main.corrupt)
+	if !earlier.followsRaise || earlier.Imported() || !wasRead || earlier.isRerunBy(later) {
+		return false
+	}
+	if catalog.VersionKey(earlier.Product, earlier.Version) != catalog.VersionKey(later.Product, later.Version) {
+		return catalog.SameCommit(earlier.Labels[catalog.LabelCommit], later.Labels[catalog.LabelCommit])
+	}
+	if earlier.Commit() != "" && later.Commit() != "" {
+		return catalog.SameCommit(earlier.Commit(), later.Commit())
+	}
+	// One version usually has one commit. But a debug file that failed for another reason than its lines is simply made again.
+	return g.main.image || g.debugPart() == nil && !g.main.corrupt
+}
+
+// isSameBuildAs reports whether two programs have the same ID, or else the same content.
+func (g *program) isSameBuildAs(o *program) bool {
+	return g.main.sameBuild(o.main) || g.main.digest == o.main.digest
+}
+
+const otherBuildText = " A later push has another build, but no CI system has identified it as a rerun, so it may come from another job."
+
+// adviceOnOtherBuild explains how to remove a package that a later one has not replaced.
+func (c *checker) adviceOnOtherBuild(id catalog.PackageID) string {
+	removal := render.AdviceDelete.Text(string(id))
+	if c.isPinned(id) {
+		removal = render.AdviceUnpinDelete.Text(string(id), string(id))
+	}
+	return "If the later build replaces this one, " + removal + ". Otherwise, rerun the job, or push this build with its missing files."
 }
 
 // runID returns a catalog.Origin.Run without its attempt.

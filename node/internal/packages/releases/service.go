@@ -161,7 +161,11 @@ func (s *Service) content(ctx context.Context, id catalog.PackageID) (*content, 
 	if err != nil {
 		return nil, err
 	}
-	if c = newContent(p, files); p.State.Decided() {
+	c = newContent(p, files)
+	if !s.fsm.PredatesProtection(p.OpenedIndex) {
+		c.markFollowsRaise()
+	}
+	if p.State.Decided() {
 		s.cacheMu.Lock()
 		defer s.cacheMu.Unlock()
 		s.cache.Put(id, c, int64(len(c.parts))+3) // the row needs as much as three parts

@@ -69,7 +69,7 @@ func (c *checker) checkPushed(g, pushed *program) {
 	if !g.main.image || g.main.key.Valid() != nil || g.main.kind == catalog.KindWasm || c.isServed(g.main.key) {
 		return
 	}
-	x := gap{kind: api.GapNoImage, platform: pushed.platform, text: "The symbols were pushed, but not the shipped file itself."}
+	x := gap{kind: api.GapNoImage, platform: pushed.platform, formerSystem: pushed.formerSystem, text: "The symbols were pushed, but not the shipped file itself."}
 	if !pushed.main.image && !pushed.replaced && pushed.needsImage() && !pushed.hasBreakpad() && !c.isServed(pushed.main.imageKeys()...) {
 		return // checkImage has reported it
 	}
@@ -116,9 +116,9 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 	at := slices.IndexFunc(sameName, func(o *program) bool {
 		return o.platform == g.platform || o.main.kind == g.main.kind && o.arch == g.arch && o.main.name == g.main.name
 	})
-	x := gap{kind: api.GapOtherBuild, platform: g.platform}
+	x := gap{kind: api.GapOtherBuild, platform: g.platform, formerSystem: g.formerSystem}
 	if at >= 0 {
-		x.platform = sameName[at].platform
+		x.platform, x.formerSystem = sameName[at].platform, sameName[at].formerSystem
 	}
 	switch debug := c.linesOf(g); {
 	case g.main.id == "" && slices.ContainsFunc(sameName, func(o *program) bool { return o.main.digest == g.main.digest && !o.replaced }):

@@ -41,6 +41,7 @@ func (w *world) step(t *testing.T, product, text string, last catalog.PackageID)
 // TestFixesFailure checks the last push of each history. If that push is in the failed version, the release check must agree.
 func TestFixesFailure(t *testing.T) {
 	w := newWorld(t)
+	w.inCI = true
 	for history, want := range map[string]bool{
 		"1 good a":                                                     false,
 		"1 failed a, 1 good a":                                         true,
@@ -81,6 +82,7 @@ func TestFixesFailure(t *testing.T) {
 
 func TestWithdrawalReopensFailure(t *testing.T) {
 	w := newWorld(t)
+	w.inCI = true
 	want := func(after string, n int) {
 		t.Helper()
 		if got, err := w.UnfixedFailures(t.Context()); err != nil || len(got.Packages) != n {

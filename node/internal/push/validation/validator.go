@@ -267,6 +267,11 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 		return verdict, err
 	}
 	v.nameOrigins(p, files, report.Files)
+	if v.fsm.PredatesProtection(p.OpenedIndex) {
+		for i := range report.Files {
+			report.Files[i].IDs = catalog.WithoutSystems(report.Files[i].IDs)
+		}
+	}
 	if err := v.recordReports(ctx, p.ID, token, report.Files); err != nil {
 		return verdict, err
 	}

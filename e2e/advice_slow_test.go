@@ -350,7 +350,7 @@ func fixFailedPush(u *adviceUser, box *mailbox) {
 	}
 	u.build("out/shop")
 	u.build("out/vendor/libpay.so", "-shared", "-s")
-	const push = "--product shop --version 1 --require lines out"
+	push := "--product shop --version 1 --require lines out --label commit=aaaaaaa"
 	email := emailAbout(u.push(3, push), catalog.OutcomeFailed)
 	if shown := u.try(u.suggestion(email, "package show")); !strings.Contains(shown.stdout, "GEN-NOLINES") {
 		u.Errorf("package show does not show the error:\n%s%s", shown.stdout, shown.stderr)
@@ -360,6 +360,7 @@ func fixFailedPush(u *adviceUser, box *mailbox) {
 	u.run(3, "release check shop 1")
 
 	u.build("out/vendor/libpay.so", "-shared")
+	push = strings.Replace(push, "aaaaaaa", "bbbbbbb", 1) // the fix is a new commit
 	emailAbout(u.push(0, push), catalog.OutcomeFixed)
 	u.run(0, "release check shop 1")
 

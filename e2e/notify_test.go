@@ -147,9 +147,12 @@ func TestStatusOfMergedResults(t *testing.T) {
 	setToken("during-outage")
 	n := newCluster(t, 1, nil, "--notify-secrets", secrets).nodes[0]
 	mustRun(t, 0, "", "notify", "set", "gitlab", "--gitlab", "example/*", "--api", gitlab.URL+"/api/v4", "--secret", "gitlab", "--server", n.url())
+	attempt := 0
 	push := func(dir string, want int) {
 		t.Helper()
+		attempt++
 		if r := command(t, "env", "GITHUB_ACTIONS=", "GITLAB_CI=true", "CI_PROJECT_PATH=example/app", "CI_PIPELINE_ID=77", "CI_COMMIT_SHA="+commitNo(1),
+			"CI_JOB_NAME=build", fmt.Sprint("CI_JOB_URL=https://gitlab.example.org/example/app/-/jobs/", attempt),
 			"CI_MERGE_REQUEST_IID=5", "CI_MERGE_REQUEST_SOURCE_BRANCH_NAME=fix", "CI_MERGE_REQUEST_SOURCE_BRANCH_SHA="+commitNo(2),
 			bin, "push", "--server", n.url(), "--product", "app", "--version", dir, f.path(dir)); r.code != want {
 			t.Fatalf("push of %s = exit %d, want %d\n%s%s", dir, r.code, want, r.stdout, r.stderr)

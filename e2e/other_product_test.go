@@ -124,6 +124,9 @@ func (s *twoTeams) plantedIn(response, request string) []string {
 
 // requestsFor returns requests for a route that are about each team's package and product. Most of them don't fit the route.
 func (s *twoTeams) requestsFor(method, pattern, own string) (all []scopeRequest) {
+	if strings.HasSuffix(pattern, "/token/exchange") { // the node delays repeated failures
+		return []scopeRequest{{pattern, "{}"}}
+	}
 	for _, about := range [][3]string{{own, "web", webID}, {s.hidden, plantedProduct, plantedID}, {"1", "moonshoot", "libcode"}} {
 		pkg, product, id := about[0], about[1], about[2]
 		next := pkg

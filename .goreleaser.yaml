@@ -10,11 +10,12 @@ changelog:
 builds:
   - main: ./cmd/symkeep
     env: [CGO_ENABLED=0]
-    goos: [linux, darwin, windows]
-    goarch: [amd64, arm64]
+    targets: [linux_amd64] # scripts/dist.sh replaces these with SYSTEMS
     flags: [-trimpath, -buildvcs=false]
     ldflags: ["-s -w -X main.version={{ .Env.RELEASE }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
+    hooks:
+      post: scripts/offer-program.sh "{{ .Path }}" {{ .Os }} {{ .Arch }}
 
 archives:
   - name_template: "symkeep_{{ .Env.RELEASE }}_{{ .Os }}_{{ .Arch }}"
@@ -58,14 +59,7 @@ nfpms:
       - {src: tmp/share/lib/systemd/system/symkeep.service, dst: /lib/systemd/system/symkeep.service, packager: deb}
       - {src: tmp/share/lib/systemd/system/symkeep.service, dst: /usr/lib/systemd/system/symkeep.service, packager: rpm}
       # Nodes offer these programs for download.
-      - {dst: /usr/lib/symkeep, type: dir}
-      - {src: "dist/symkeep_windows_amd64_v1/symkeep.exe", dst: /usr/lib/symkeep/symkeep-windows-amd64.exe, file_info: &data {mode: 0644}}
-      - {src: "dist/symkeep_windows_arm64_v8.0/symkeep.exe", dst: /usr/lib/symkeep/symkeep-windows-arm64.exe, file_info: *data}
-      - {src: "dist/symkeep_darwin_amd64_v1/symkeep", dst: /usr/lib/symkeep/symkeep-darwin-amd64, file_info: *data}
-      - {src: "dist/symkeep_darwin_arm64_v8.0/symkeep", dst: /usr/lib/symkeep/symkeep-darwin-arm64, file_info: *data}
-      - src: 'dist/symkeep_linux_{{ if eq .Arch "amd64" }}arm64_v8.0{{ else }}amd64_v1{{ end }}/symkeep'
-        dst: '/usr/lib/symkeep/symkeep-linux-{{ if eq .Arch "amd64" }}arm64{{ else }}amd64{{ end }}'
-        file_info: *data
+      - {src: "tmp/programs/for-{{ .Arch }}", dst: /usr/lib/symkeep, type: tree}
     scripts:
       postinstall: deploy/package/postinstall.sh
       preremove: deploy/package/preremove.sh

@@ -26,7 +26,7 @@ PAIRS    ?= 17
 SCALE    ?= 100
 FAMILY   ?=
 PREFIX   ?= /usr/local
-SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 darwin/arm64
+SYSTEMS  ?= linux/amd64 linux/arm64 windows/amd64 windows/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: help build install dist cross needs needs-full test test-full test-release lint fuzz corpus mutate sweep bench microbench peers torture demo clean
 
@@ -44,8 +44,8 @@ install: build ## install the binary, man pages, completions, kits and systemd u
 	install -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/symkeep
 	cp -R tmp/share/. $(DESTDIR)$(PREFIX)
 
-dist: build ## build release archives, deb and rpm packages and checksums into dist
-	@scripts/dist.sh
+dist: build ## build release archives, deb and rpm packages and checksums into dist: make dist SYSTEMS=linux/amd64
+	@scripts/dist.sh $(SYSTEMS)
 
 cross: ## build for Linux, Windows and macOS into dist: make cross SYSTEMS=windows/amd64
 	@for t in $(SYSTEMS); do \

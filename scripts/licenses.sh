@@ -1,11 +1,10 @@
 #!/bin/sh
-# licenses.sh prints the licenses and notices of Go, and of all modules that the program links on any system of a release.
+# licenses.sh OS/ARCH... prints the licenses and notices of Go, and of all modules that the program links on any of these systems.
 # go-licenses finds the files, and fails if it does not recognize a license.
 set -eu
 cd "$(dirname "$0")/.."
 
 die() { echo "licenses.sh: $*" >&2; exit 1; }
-targets() { sed -n "s/^ *$1: \[\(.*\)\]/\1/p" .goreleaser.yaml | tr -d ,; }
 section() { printf '\n======== %s ========\n\n' "$1" && cat "$2"; }
 
 # Without GOROOT, a go-licenses that was built with -trimpath skips every package as part of the standard library.
@@ -16,15 +15,13 @@ trap 'rm -rf "$tmp"' EXIT
 mkdir "$tmp/all"
 go build -modfile scripts/tools.mod -o "$tmp/go-licenses" github.com/google/go-licenses/v2
 
-for GOOS in $(targets goos); do
-	for GOARCH in $(targets goarch); do
-		export GOOS GOARCH
-		"$tmp/go-licenses" save ./cmd/symkeep --ignore symkeep --force --save_path "$tmp/one" 2>"$tmp/log" || die "$GOOS/$GOARCH: $(cat "$tmp/log")"
-		cp -Rf "$tmp/one/." "$tmp/all"
-		go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}}{{end}}{{end}}' ./cmd/symkeep >>"$tmp/modules"
-	done
+for system in "$@"; do
+	export GOOS="${system%/*}" GOARCH="${system#*/}"
+	"$tmp/go-licenses" save ./cmd/symkeep --ignore symkeep --force --save_path "$tmp/one" 2>"$tmp/log" || die "$system: $(cat "$tmp/log")"
+	cp -Rf "$tmp/one/." "$tmp/all"
+	go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}}{{end}}{{end}}' ./cmd/symkeep >>"$tmp/modules"
 done
-[ -s "$tmp/modules" ] || die "found no lists goos and goarch in .goreleaser.yaml"
+[ -s "$tmp/modules" ] || die "expected systems such as linux/amd64"
 
 # For a module under the MPL, go-licenses copies all source files. The text says where to get those instead.
 (cd "$tmp/all" && find . -type f) | cut -c 3- | grep -iE '/((un)?licen[cs]e|copying|notice)[^/]*$' >"$tmp/files"

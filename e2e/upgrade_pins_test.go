@@ -15,8 +15,8 @@ import (
 	"symkeep/internal/testenv/tooltest"
 )
 
-// mixedPinsScript pins, checks and deletes with every command that reads the default tags or writes a fact of feature level 20. $P makes the
-// products unique. Old and new nodes refuse different requests, which the steps with "|| true" allow.
+// mixedPinsScript pins, checks and deletes, and uses everything that feature level 21 would store. $P makes the products unique. Old and
+// new nodes refuse different requests, which the steps with "|| true" allow.
 const mixedPinsScript = `
 	job() { # commit, name, flags
 		commit=$1 name=$2; shift 2
@@ -27,12 +27,17 @@ const mixedPinsScript = `
 	job a game; first=$id; symkeep release check $P-game 1.0 game-a.so engine-a.so
 	job b game --tag 1.0; symkeep release check $P-game 1.0 game-a.so engine-a.so engine-b.so || true
 	symkeep package unpin $id || true
-	symkeep package purge $first --yes
+	symkeep package purge $first --yes || true
+	symkeep package unpin $first; symkeep package purge $first --yes
 	job a tool --tag nightly; symkeep package delete $id || true
 	job a shop --tag v1.0; tagged=$id; job b shop --tag latest; job c shop
 	symkeep package pin $P-shop 1.0 --commit ccc
 	symkeep package unpin $tagged; symkeep package pin $tagged
 	job a till; symkeep package pin $P-till 1.0; symkeep package unpin $id
+	git init -q; git -c user.name=dev -c user.email=dev@example.org commit -q --allow-empty -m one; git tag nightly; git tag v1.0
+	job a desk; symkeep package unpin $id; symkeep package delete $id; symkeep package undelete $id
+	echo "int $P;" | gcc -shared -fPIC -Wl,--build-id -xc - -o plain.so; symkeep push --product $P-plain --version 1.0 plain.so || true
+	symkeep retention set --pin-tags '*, !*nightly*' || true
 	symkeep retention set "product=$P-* days=30"
 `
 
@@ -66,6 +71,8 @@ func TestRollingUpgradeOfPins(t *testing.T) {
 		}
 		c.wantSameCatalogs()
 	}
+	run(second, `build engine 1; build game 1 --tag v1; symkeep release check game 1 game-1.so engine-1.so
+		symkeep package delete $(symkeep package list --product engine --json | jq -r .id) || echo status $?`, "symkeep package unpin", "status 1")
 	run(second, "symkeep retention set --pin-tags 'release-*'; symkeep package show kept 1", "pinned by its tag kept-1")
 	c.wantSameCatalogs()
 

@@ -13,6 +13,7 @@ func searchSocketTables(local, remote netip.AddrPort) (socket, error) {
 	if err != nil {
 		return socket{}, err
 	}
+	//nolint:staticcheck // the replacement is netlink, which has failed
 	for _, read := range []func() (procfs.NetTCP, error){fs.NetTCP, fs.NetTCP6} { // an IPv6 socket can connect to an IPv4 address
 		table, _ := read() // the second one is missing without IPv6
 		for _, row := range table {

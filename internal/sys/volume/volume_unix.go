@@ -14,7 +14,7 @@ func Usage(path string) (used, avail int64, err error) {
 	if err := unix.Statfs(path, &st); err != nil {
 		return 0, 0, &os.PathError{Op: "statfs", Path: path, Err: err}
 	}
-	block := int64(st.Bsize)
+	block := int64(st.Bsize) //nolint:unconvert // it has another type on macOS
 	return (int64(st.Blocks) - int64(st.Bfree)) * block, int64(st.Bavail) * block, nil
 }
 

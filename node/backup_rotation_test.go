@@ -16,6 +16,7 @@ import (
 func (m machine) addDisk() string {
 	m.t.Helper()
 	disk := memoryDir(m.t)
+	time.Sleep(2 * time.Second) // nobody changes a disk so quickly that both get a backup of the same name
 	m.link.show(disk)
 	m.must(m.c.RemoveBucket(m.t.Context(), api.RemoveBucketRequest{}))
 	m.must(m.c.SetBucket(m.t.Context(), api.SetBucketRequest{URL: m.cfg.BackupDir}))

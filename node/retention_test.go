@@ -117,6 +117,10 @@ func TestReleaseNeedsNightly(t *testing.T) {
 		if err != nil || len(page.Packages) != 1 || page.Packages[0].BuiltAt.Year() != 2011 {
 			t.Errorf("packages built before 2012 = %+v, %v, want the nightly build of 2011", page.Packages, err)
 		}
+		wantError(t, "deletion of the nightly build", n.c.Delete(ctx, nightly, api.DeleteRequest{}), catalog.ErrConflict)
+		if err := n.c.Unpin(ctx, nightly, api.DeleteRequest{}); err != nil {
+			t.Fatal(err)
+		}
 		plan, err := n.c.PlanPackages(ctx, api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{nightly}})
 		if err != nil || plan.Harmed != 1 || plan.Losses[0].Package != release || plan.Losses[0].From != nightly {
 			t.Errorf("plan = %+v, %v, want a loss of the release", plan, err)

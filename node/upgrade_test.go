@@ -75,7 +75,7 @@ func TestJoiningLegacyClusterIsRefused(t *testing.T) {
 		old, joiner := startLegacyNode(t), newTestNode(t, "new")
 		joiner.cfg.Join = []string{old.gossip.Addr()}
 		joiner.start()
-		if err := joiner.ends(time.Minute); !errors.Is(err, upgrade.ErrMixing) || !strings.Contains(err.Error(), "at level 18: stop all nodes") {
+		if err := joiner.ends(time.Minute); !errors.Is(err, upgrade.ErrMixing) || !strings.Contains(err.Error(), "at level 19: stop all nodes") {
 			t.Errorf("Run = %v, want the refusal to mix, with its remedy", err)
 		}
 		if members, cluster := old.fsm.MemberCount(), joiner.ClusterID(); members != 1 || cluster != "" {

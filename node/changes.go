@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/quietlog"
@@ -25,7 +26,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 		events, overflow := sub.Take()
 		n.shares.Changed(events, overflow)
 		if overflow { // events may be missing
-			members = n.disconnectRemoved(members)
+			members = n.memberChanges.DisconnectRemoved(members)
 			n.repl.Rescan()
 		}
 		for _, e := range events {
@@ -33,7 +34,7 @@ func (n *Node) runChanges(ctx context.Context) error {
 			case raftfsm.BlobHolders, raftfsm.BlobIdle, raftfsm.BlobReused, raftfsm.BlobRetired:
 				n.repl.Notify(e.Digest)
 			case raftfsm.MembersChanged, raftfsm.SettingsChanged, raftfsm.LayoutChanged:
-				members = n.disconnectRemoved(members)
+				members = n.memberChanges.DisconnectRemoved(members)
 				// A rescan is expensive, and only a new layout moves replicas.
 				if v := n.fsm.Layout().Version; v == 0 || v != layout {
 					layout = v
@@ -48,4 +49,11 @@ func (n *Node) runChanges(ctx context.Context) error {
 func (n *Node) replicaDamaged(d catalog.Digest, reason string) {
 	n.alarms.Damaged(d, reason)
 	n.shares.Damaged(d)
+}
+
+// updateConfinement applies the access settings of the cluster to the rule for other machines.
+func (n *Node) updateConfinement(log *slog.Logger) {
+	if err := n.confinement.Update(n.fsm.Access().API); err != nil {
+		log.Warn("cannot record whether the API is open to other machines", "err", err)
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/datadir"
 	"symkeep/node/internal/notifications"
+	"symkeep/node/internal/report/diskwatch"
 	"symkeep/symhttp/debugger"
 	"symkeep/symhttp/gate"
 )
@@ -310,3 +311,6 @@ func (c *Config) nodeName(peerAddr string) string {
 func (c *Config) bootstrapSettings() bootstrap.Settings {
 	return bootstrap.Settings{Expect: c.BootstrapExpect, Restore: c.BootstrapRestore, RestoreFrom: c.BootstrapRestoreFrom, Cluster: c.Settings}
 }
+
+// A DiskConfig says how a node treats its disk. The zero value is right for all but tests.
+type DiskConfig = diskwatch.Settings

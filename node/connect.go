@@ -89,25 +89,16 @@ func (n *Node) connectChunks() {
 
 // connectReports creates the part that reports on this node and the cluster to operators.
 func (n *Node) connectReports() {
-	current := func(ctx context.Context) error {
-		if err := n.upgrade.Err(); err != nil {
-			return err
-		}
-		return n.locator.UpToDate(ctx)
-	}
 	cfg := report.Config{
 		Self: n.id.Node, Name: n.name, Version: n.cfg.Version, PeerAddr: n.peerAdvertised, Catalog: n.fsm, Members: n.members, Leader: n.leader,
 		Membership: n.memberChanges, Gossip: n.gossip, Peers: n.peers, Keys: n.keys, Replicator: n.repl, Blobs: n.blobs, Cache: n.cache,
 		Disk: n.disk, Alarms: n.alarms, Audit: n.auditLog, DataDir: n.cfg.DataDir, Logger: n.log,
-		ClusterID: n.ClusterID, RowDigests: n.rows.Digests, Checked: n.validator.Checked, Uploads: n.ingester.Sessions,
-		Unconfirmed: n.rows.Unconfirmed, Excluded: n.leftOut, Stopping: n.stopError, Unfit: n.fitness.Unfit, Current: current,
-		Upstreams: n.upstreams.States, Bucket: n.backups.Status, CannotNotify: func() string { return n.notifier.Missing() },
-		Bootstrap: n.founding.Waiting, Founding: n.founding.Incomplete, LocalPorts: n.localPorts(), LargeReleases: n.releases.LargeReleases,
-		RedBuilds: n.releases.CountRed, KeptFromRules: n.retainer.ShowRetentionTags, LocalOnly: n.confinement.Applies,
+		Rows: n.rows, Founding: n.founding, Upgrade: n.upgrade, Fitness: n.fitness, Confinement: n.confinement,
+		Ingester: n.ingester, Validator: n.validator, Locator: n.locator, Upstreams: n.upstreams, Backups: n.backups,
+		Releases: n.releases, Retention: n.retainer, ClusterID: n.ClusterID, LocalPorts: n.localPorts(),
 	}
-	cfg.Shares = func() []api.ShareStatus { return n.shares.Status() }
 	if n.certificate != nil {
-		cfg.CertificateExpires = n.certificate.Expires
+		cfg.Certificate = n.certificate
 	}
 	n.reporter = report.New(cfg)
 }

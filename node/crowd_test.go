@@ -233,7 +233,7 @@ func TestCrowdThroughNodeWithoutReplica(t *testing.T) {
 
 		purge := func() {
 			s.holders[0].purgeNow(s.id)
-			time.Sleep(3 * eraseEvery)
+			time.Sleep(15 * time.Second) // three scans of the deletion.Eraser
 		}
 		want("purge", s.run(purge), everybody, 1)
 		if copies := s.gateway.copies(); slices.ContainsFunc(copies, func(p string) bool { return strings.HasPrefix(p, "cache/") }) {

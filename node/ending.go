@@ -147,3 +147,12 @@ func (n *Node) restoredAgain(restores int, index uint64) {
 		}
 	}
 }
+
+// runDiskWatch watches the disks until ctx ends. If one hangs, it ends the node.
+func (n *Node) runDiskWatch(ctx context.Context) error {
+	n.disk.RestWhile(n.leader.Clock().Resting)
+	return n.disk.Run(ctx, n.entered, func(err error) {
+		n.hang(err)
+		n.stragglers.Go(func() { n.reporter.RaiseHung(err, hangPatience) })
+	})
+}

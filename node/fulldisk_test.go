@@ -71,7 +71,7 @@ func TestNearlyFullDisk(t *testing.T) {
 			n.serves(foreign)
 			n.answersCrash(own, `"function":"main"`)
 			n.answersCrash(foreign, `"function":"main"`)
-			time.Sleep(2 * diskEvery)
+			time.Sleep(2 * time.Second)
 		}
 		v.wantRequests(foreign.path, 1)
 		wantIndexes(t, []*testNode{n}, 2, 0, 0)

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/quietlog"
+	"symkeep/internal/sys/slowlog"
 	"symkeep/node/internal/child"
 	"symkeep/node/internal/cluster/founding"
 	"symkeep/node/internal/cluster/gossip"
@@ -27,6 +28,8 @@ import (
 	"symkeep/node/internal/notifications"
 	"symkeep/node/internal/report/diskwatch"
 	"symkeep/node/internal/serve/shares"
+	"symkeep/raftfsm"
+	"symkeep/raftfsm/schema"
 )
 
 // New opens what a node keeps and its listeners. The caller then calls Run, which
@@ -88,7 +91,8 @@ func (n *Node) openStores() (err error) {
 	if c := n.fsm.ClusterID(); c != "" && c != n.id.Cluster {
 		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file: %w", n.cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
 	}
-	owner := datadir.KeyUser{ID: n.id.Node, Cluster: n.ClusterID, Member: len(n.fsm.Members()) > 0, Single: n.isSingle()}
+	all := n.fsm.Members()
+	owner := datadir.KeyUser{ID: n.id.Node, Cluster: n.ClusterID, Member: len(all) > 0, Single: len(all) == 1 && all[0].ID == n.id.Node}
 	if n.keys, n.confinement, err = datadir.OpenKeys(n.cfg.keyConfig(), owner, n.log); err != nil {
 		return err
 	}
@@ -120,7 +124,7 @@ func (n *Node) openCluster() (err error) {
 	})
 	n.listener = peernet.NewListener(peernet.Config{
 		Listener: n.peerLn, Cluster: n.ClusterID, Keys: n.keys, Logger: quietlog.Omit(n.log),
-		OtherCluster: n.founding.FoundedOver, WasRemoved: n.wasRemoved, OwnAccountOnly: n.confinement.Applies,
+		OtherCluster: n.founding.FoundedOver, WasRemoved: n.memberChanges.WasRemoved, OwnAccountOnly: n.confinement.Applies,
 	})
 	return nil
 }
@@ -160,5 +164,24 @@ func (n *Node) openParts() error {
 		Self: n.id.Node, ClusterStatus: n.reporter.ClusterStatus,
 		Catalog: n.fsm, Cluster: n.leader, Blobs: n.blobs, Replicator: n.repl, Logger: n.log,
 	})
+	n.reporter.Shares, n.reporter.Notifier = n.shares, n.notifier
 	return err
+}
+
+// openCatalog opens the catalog, and first makes the file smaller if most of it is free.
+func (n *Node) openCatalog(path string) (*raftfsm.FSM, error) {
+	defer slowlog.Step(n.log, "opening the catalog, which may have to be checked after a crash")()
+	sp, err := n.blobs.Space()
+	if err == nil {
+		err = raftfsm.Compact(path, sp.Avail, n.log)
+	}
+	if err != nil && !errors.Is(err, schema.ErrDamaged) { // Open reports that
+		n.log.Warn("cannot compact the catalog", "err", err)
+	}
+	return raftfsm.Open(path)
+}
+
+// failIndex stops the node after a commit of local.db with an unknown outcome. The next start compares the index with the files.
+func (n *Node) failIndex(err error) {
+	n.fail(fmt.Errorf("check the free space and the kernel log, then restart the node: %w", err))
 }

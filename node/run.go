@@ -81,13 +81,6 @@ func (n *Node) withdraw() {
 	}
 }
 
-func (n *Node) stopError() error {
-	if n.stopping.Load() {
-		return errors.New("the node is stopping")
-	}
-	return nil
-}
-
 // Close releases everything, once; later calls do nothing. Run calls it. A request
 // that is still held somewhere finds raft and the stores closed, which they say.
 func (n *Node) Close() error {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -179,7 +180,7 @@ func (n *Node) apiGroups(s *symhttp.Server, served *debugger.Handler) []symhttp.
 		apiv1.Modules(n.packageTable),
 		apiv1.Find(n.explainer, n.fileReader, served),
 		apiv1.FindAs(n.explainer, served, n.tokenRegistry.TokenScope),
-		apiv1.Symbolicate(scopedStacks{n}, n.fileReader, n.explainer, served),
+		apiv1.Symbolicate(scopedStacks{n.fsm, n.symbols, n.explainer}, n.fileReader, n.explainer, served),
 		apiv1.Missing(n.missingSymbols),
 		apiv1.Statistics(n.packageCounter),
 		apiv1.Shares(n.shares.Transaction),
@@ -216,4 +217,15 @@ func (n *Node) newPeerServer(cfg symhttp.Config, groups ...symhttp.Group) (*symh
 		return nil, err
 	}
 	return s, s.Mount(groups...)
+}
+
+// mountHistory creates the service behind the download and disk usage charts, and adds its routes to the servers.
+func (n *Node) mountHistory(s servers) (*history.Service, error) {
+	h := history.New(history.Config{
+		Node: n.name, DataDir: n.cfg.DataDir, Totals: s.debuggers.Totals, DiskUsage: n.disk.DailyUsage, Stored: n.blobs.Totals,
+		Members: n.members, Peers: n.peers, Logger: n.log,
+	})
+	publicErr := s.public.Mount(apiv1.History(h.Collect))
+	peerErr := s.peer.Mount(peerv1.History(h.Local))
+	return h, errors.Join(publicErr, peerErr)
 }

@@ -11,7 +11,8 @@ import (
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/crash/stacks"
 	"symkeep/node/internal/crash/symbolicate"
-	"symkeep/raftfsm/view"
+	"symkeep/node/internal/serve/explain"
+	"symkeep/raftfsm"
 	"symkeep/symhttp/profiler"
 )
 
@@ -30,23 +31,24 @@ func (n *Node) openByDebugID(ctx context.Context, name string, id symid.DebugID)
 }
 
 // scopedStacks answers each crash from the part of the catalog that its request may read.
-type scopedStacks struct{ node *Node }
+type scopedStacks struct {
+	catalog   *raftfsm.FSM
+	symbols   *symbolicate.Service
+	explainer *explain.Explainer
+}
 
 // Stacks implements apiv1.Symbolicator.
 func (s scopedStacks) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, error) {
-	return s.node.stacks(s.node.fsm.Within(access.ScopeOf(ctx))).Stacks(ctx, crash)
-}
-
-// stacks returns the part that answers crashes.
-func (n *Node) stacks(views view.Views) *stacks.Service {
 	open := func(ctx context.Context, keys []api.ModuleKey) (stacks.Module, error) {
-		return n.symbols.Open(ctx, keys)
+		return s.symbols.Open(ctx, keys)
 	}
 	openVariant := func(ctx context.Context, keys []api.ModuleKey, debug catalog.Candidate) (stacks.Module, error) {
-		return n.symbols.OpenVariant(ctx, keys, debug)
+		return s.symbols.OpenVariant(ctx, keys, debug)
 	}
-	return &stacks.Service{
-		Catalog: views, Files: views.Files, Open: open, OpenVariant: openVariant, MethodNames: n.symbols.MethodNames,
-		Find: n.explainer.FindKeys, Exemption: n.explainer.Exemption, Behind: n.explainer.Behind,
+	views := s.catalog.Within(access.ScopeOf(ctx))
+	service := &stacks.Service{
+		Catalog: views, Files: views.Files, Open: open, OpenVariant: openVariant, MethodNames: s.symbols.MethodNames,
+		Find: s.explainer.FindKeys, Exemption: s.explainer.Exemption, Behind: s.explainer.Behind,
 	}
+	return service.Stacks(ctx, crash)
 }

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/node/internal/cluster/consensus"
+	"symkeep/node/internal/packages/deletion"
 )
 
 // A worker runs until its context ends. If it returns an error, the node stops.
@@ -21,7 +22,7 @@ func (n *Node) workers(s servers, stopEdge context.CancelFunc) []worker {
 func (n *Node) firstWorkers(s servers, stopEdge context.CancelFunc) []worker {
 	return []worker{
 		n.listener.Run, n.gossip.Run, n.runAddress, n.replicas.RunPeerChanges, n.founding.RunBootstrap, n.leader.Suspended.Run, n.memberChanges.Run,
-		n.runChanges, n.runDiskWatch, n.runDiskDuties, n.runCertificate, n.auditLog.Run,
+		n.runChanges, n.runDiskWatch, n.reporter.RunDiskAlarms, n.runCertificate, n.auditLog.Run,
 		func(ctx context.Context) error { return s.peer.Run(ctx, n.listener.HTTP) },
 		func(ctx context.Context) error { return s.join.Run(ctx, n.listener.Join) },
 		func(ctx context.Context) error { return n.runLocal(ctx, s.debuggers) },
@@ -46,10 +47,13 @@ func (n *Node) catalogWorkers(s servers) []worker {
 			return nil
 		},
 	}
+	eraser := deletion.Eraser{
+		Catalog: n.fsm, Cluster: n.leader, Upstreams: n.upstreams, Results: n.validator, Caches: []deletion.Cache{s.debuggers, n.symbols},
+		EraseQuarantined: n.repl.Erase, Logger: n.log,
+	}
 	files := []worker{
 		n.ingester.Run, n.chunks.Run, n.validator.Run, n.symbols.Run,
-		n.repl.Run, n.shares.Run, n.upstreams.Run, n.backups.Run,
-		func(ctx context.Context) error { return n.runErase(ctx, s.debuggers) },
+		n.repl.Run, n.shares.Run, n.upstreams.Run, n.backups.Run, eraser.Run,
 		func(ctx context.Context) error { return n.replicas.RunPriority(ctx, s.public.TakeActivity) },
 	}
 	health := []worker{

@@ -25,7 +25,7 @@ func (r *Reporter) AuditLog(ctx context.Context, q api.AuditQuery) (api.AuditPag
 		if m.ID == r.self {
 			return r.OwnAuditLog(asked)
 		}
-		return r.peers.Audit(ctx, r.members.AddrOf(m), asked)
+		return r.cfg.Peers.Audit(ctx, r.members.AddrOf(m), asked)
 	}) {
 		switch {
 		case a.Err != nil:

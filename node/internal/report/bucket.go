@@ -9,10 +9,10 @@ import (
 
 // bucketStatus returns nil if the cluster has no bucket.
 func (r *Reporter) bucketStatus() *api.BucketStatus {
-	if r.cfg.Bucket == nil || r.fsm.Bucket().URL == "" {
+	if r.fsm.Bucket().URL == "" {
 		return nil
 	}
-	return new(r.cfg.Bucket())
+	return new(r.cfg.Backups.Status())
 }
 
 func (in *inspection) bucket(l *checklist) string {

@@ -32,12 +32,12 @@ const (
 func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	c := r.leader.Raft()
 	if c == nil {
-		if refusal := r.changes.Refused(); refusal != nil {
+		if refusal := r.cfg.Membership.Refused(); refusal != nil {
 			return api.CheckReport{}, fmt.Errorf("this node has not joined its cluster: %v: %w", refusal, catalog.ErrUnavailable)
 		}
 		return api.CheckReport{}, leader.ErrNoCluster
 	}
-	if err := r.cfg.Excluded(); err != nil { // a removed node would report that all other members are down
+	if err := r.leader.Excluded(); err != nil { // a removed node would report that all other members are down
 		return api.CheckReport{}, err
 	}
 	st, err := r.ClusterStatus(ctx)
@@ -47,16 +47,14 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	views := r.askMembers(ctx)
 	in := inspection{
 		status: st, views: views, checks: r.askChecks(ctx, views), self: r.self,
-		settings: r.fsm.Settings(), layout: r.fsm.Layout(), now: fault.Now(), founding: r.foundingError(),
-		recovery: r.changes.RecoveryAdvice(),
+		settings: r.fsm.Settings(), layout: r.fsm.Layout(), now: fault.Now(), founding: r.cfg.Founding.Incomplete(),
+		recovery: r.cfg.Membership.RecoveryAdvice(),
 	}
 	lost, err := r.lostBlobs(ctx)
 	if err != nil {
 		return api.CheckReport{}, err
 	}
-	if r.cfg.CannotNotify != nil {
-		in.cannotNotify = r.cfg.CannotNotify()
-	}
+	in.cannotNotify = r.Notifier.Missing()
 	in.fewest, in.anyBlob = r.fsm.MinHolders(lost.Deleted)
 	if in.mail, err = r.fsm.Notices(catalog.NoticePending, 1); err != nil {
 		return api.CheckReport{}, err
@@ -67,10 +65,8 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	if in.rules, err = r.fsm.JobRules(); err != nil {
 		return api.CheckReport{}, err
 	}
-	if r.cfg.LargeReleases != nil {
-		if in.largeReleases, err = r.cfg.LargeReleases(ctx); err != nil {
-			return api.CheckReport{}, err
-		}
+	if in.largeReleases, err = r.cfg.Releases.LargeReleases(ctx); err != nil {
+		return api.CheckReport{}, err
 	}
 	if in.retention, err = r.inspectRetention(ctx); err != nil {
 		return api.CheckReport{}, err

@@ -12,7 +12,7 @@ import (
 // foreignSeeds returns the join addresses of this node that lead to another cluster, each with that cluster's ID.
 func (r *Reporter) foreignSeeds(ctx context.Context) map[string]catalog.ClusterID {
 	foreign := map[string]catalog.ClusterID{}
-	for seed, responses := range r.gossip.Survey(ctx, r.gossip.Seeds()) {
+	for seed, responses := range r.cfg.Gossip.Survey(ctx, r.cfg.Gossip.Seeds()) {
 		for _, response := range responses {
 			if response.Cluster == "" || response.Cluster == r.cfg.ClusterID() {
 				continue

@@ -19,12 +19,9 @@ type retentionFacts struct {
 }
 
 func (r *Reporter) inspectRetention(ctx context.Context) (retentionFacts, error) {
-	if r.cfg.KeptFromRules == nil {
-		return retentionFacts{}, nil
-	}
 	limited, cancel := context.WithTimeout(ctx, retentionTimeout)
 	defer cancel()
-	result, err := r.cfg.KeptFromRules(limited)
+	result, err := r.cfg.Retention.ShowRetentionTags(limited)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return retentionFacts{timedOut: true}, nil
 	}

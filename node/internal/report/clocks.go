@@ -21,7 +21,7 @@ const (
 // RunClocks regularly compares the wall clocks of the members with the clock of this node, which leads, until ctx ends.
 func (r *Reporter) RunClocks(ctx context.Context) error {
 	for sleep.For(ctx, clockEvery) {
-		r.alarms.updateClockAlarms(ctx, r.askMembers(ctx))
+		r.cfg.Alarms.updateClockAlarms(ctx, r.askMembers(ctx))
 	}
 	return nil
 }

@@ -29,8 +29,8 @@ func (r *Reporter) RunDeadAlarms(ctx context.Context) error {
 
 // updateAlarm raises an alarm about a member, or clears it if the text is empty.
 func (r *Reporter) updateAlarm(ctx context.Context, id catalog.NodeID, code catalog.AlarmCode, text string) {
-	if err := r.alarms.raiseAbout(ctx, id, code, text); err != nil && ctx.Err() == nil {
-		r.log.Warn("cannot update an alarm", "alarm", string(code), "peer", string(id), "err", err)
+	if err := r.cfg.Alarms.raiseAbout(ctx, id, code, text); err != nil && ctx.Err() == nil {
+		r.cfg.Logger.Warn("cannot update an alarm", "alarm", string(code), "peer", string(id), "err", err)
 	}
 }
 

@@ -57,7 +57,7 @@ func (b *backupRecord) update(change func(*api.FolderBackup)) error {
 // BackupBegun records that a client has requested the catalog. It only logs an error, because a full disk must not prevent a backup.
 func (r *Reporter) BackupBegun() {
 	if err := r.backups.update(func(b *api.FolderBackup) { b.Begun = fault.Now().UTC() }); err != nil {
-		r.log.Warn("cannot record the backup", "err", err)
+		r.cfg.Logger.Warn("cannot record the backup", "err", err)
 	}
 }
 

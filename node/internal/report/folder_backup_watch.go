@@ -32,7 +32,7 @@ func (r *Reporter) RunBackupWatch(ctx context.Context) error {
 			r.syncBackupTime(ctx)
 			synced = time.Now()
 		}
-		r.alarms.Set(catalog.AlarmDirectoryBackupOld, r.backupAlarmText())
+		r.cfg.Alarms.Set(catalog.AlarmDirectoryBackupOld, r.backupAlarmText())
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (r *Reporter) syncBackupTime(ctx context.Context) {
 			}
 		})
 		if err != nil {
-			r.log.Warn("cannot record the backup", "err", err)
+			r.cfg.Logger.Warn("cannot record the backup", "err", err)
 		}
 	}
 }

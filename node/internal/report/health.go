@@ -26,7 +26,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	}
 	var reasons []string
 	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
-	if advice := r.changes.RecoveryAdvice(); advice != "" {
+	if advice := r.cfg.Membership.RecoveryAdvice(); advice != "" {
 		add("%s", advice)
 	}
 	missing := 0
@@ -56,7 +56,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	case !slices.ContainsFunc(st.Nodes, leads):
 		add("the leader %s is not in the member table", st.Leader)
 	}
-	if err := r.foundingError(); err != nil {
+	if err := r.cfg.Founding.Incomplete(); err != nil {
 		add("%v", err)
 	}
 	store := storageOf(st.Nodes, st.Replicas)
@@ -66,7 +66,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 	if want := membership.TargetVoters(eligible); voters < want && voters > 0 {
 		add("the cluster has %d of %d voters, because a node is still catching up", voters, want)
 	}
-	want := r.changes.CopiesWithout()
+	want := r.cfg.Membership.CopiesWithout()
 	under, most := r.fsm.UnderReplicated(want, deleted)
 	switch st.Under = most; { // use the higher number, because an operator who reads zero may stop the next node
 	case most > under:

@@ -17,7 +17,7 @@ func (r *Reporter) lostBlobs(ctx context.Context) (replication.LostBlobs, error)
 	if fewest, any := r.fsm.MinHolders(0); !any || fewest > len(away) {
 		return replication.LostBlobs{}, nil
 	}
-	return r.repl.Lost(ctx, away)
+	return r.cfg.Replicator.Lost(ctx, away)
 }
 
 func (r *Reporter) awayMembers() (away []catalog.NodeID) {
@@ -32,8 +32,8 @@ func (r *Reporter) awayMembers() (away []catalog.NodeID) {
 // CountCopies counts the copies on running members. It reads all blobs of the catalog, so ClusterStatus does not do it.
 func (r *Reporter) CountCopies(ctx context.Context) (api.RunningCopies, error) {
 	away := r.awayMembers()
-	out := api.RunningCopies{Away: len(away), Wanted: r.changes.CopiesWithout()}
-	blobs, err := r.repl.Reachable(ctx, away)
+	out := api.RunningCopies{Away: len(away), Wanted: r.cfg.Membership.CopiesWithout()}
+	blobs, err := r.cfg.Replicator.Reachable(ctx, away)
 	if err != nil || len(blobs) == 0 {
 		return out, err
 	}
@@ -46,7 +46,7 @@ func (r *Reporter) CountCopies(ctx context.Context) (api.RunningCopies, error) {
 
 // CopiesComplete reports whether this node has all copies that it should have, and no blob that packages need is lost.
 func (r *Reporter) CopiesComplete(ctx context.Context) bool {
-	if st, err := r.repl.Status(); err != nil || !st.Synced || st.Missing > 0 {
+	if st, err := r.cfg.Replicator.Status(); err != nil || !st.Synced || st.Missing > 0 {
 		return false
 	}
 	lost, err := r.lostBlobs(ctx)

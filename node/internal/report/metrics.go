@@ -20,7 +20,7 @@ type nodeMetrics struct {
 
 // RegisterMetrics adds the metrics of this node and of the cluster.
 func (r *Reporter) RegisterMetrics(metrics *prometheus.Registry) {
-	m := &nodeMetrics{r: r, descs: map[string]*prometheus.Desc{}, red: redBuilds{count: r.cfg.RedBuilds}}
+	m := &nodeMetrics{r: r, descs: map[string]*prometheus.Desc{}, red: redBuilds{count: r.cfg.Releases.CountRed}}
 	for name, help := range map[string]string{
 		"symkeep_raft_term":         "Current Raft term.",
 		"symkeep_raft_leader":       "1 if this node is the Raft leader, otherwise 0.",
@@ -103,11 +103,11 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 		leads = 1
 	}
 	set("symkeep_raft_leader", leads)
-	if blobs, bytes, err := r.blobs.Totals(); err == nil {
+	if blobs, bytes, err := r.cfg.Blobs.Totals(); err == nil {
 		set("symkeep_blobs", float64(blobs))
 		set("symkeep_blob_bytes", float64(bytes))
 	}
-	if st, err := r.repl.Status(); err == nil {
+	if st, err := r.cfg.Replicator.Status(); err == nil {
 		set("symkeep_blobs_missing", float64(st.Missing))
 		set("symkeep_replication_queue", float64(st.Queue))
 	}
@@ -123,7 +123,7 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 	if err == nil {
 		set("symkeep_blobs_lost", float64(lost.Needed))
 	}
-	_, under := r.fsm.UnderReplicated(r.changes.CopiesWithout(), lost.Deleted)
+	_, under := r.fsm.UnderReplicated(r.cfg.Membership.CopiesWithout(), lost.Deleted)
 	set("symkeep_blobs_under", float64(under))
 	ready := 1.0
 	for _, c := range r.Ready(context.Background(), health.ForIngest) {
@@ -136,17 +136,17 @@ func (m *nodeMetrics) Collect(ch chan<- prometheus.Metric) {
 	for state, k := range counts.Packages {
 		set("symkeep_packages_by_state", float64(k), string(state))
 	}
-	set("symkeep_uploads_staged", float64(r.cfg.Uploads()))
-	set("symkeep_cache_bytes", float64(r.cache.Bytes()))
-	if r.cfg.CertificateExpires != nil {
-		set("symkeep_tls_cert_expiry", float64(r.cfg.CertificateExpires().Unix()))
+	set("symkeep_uploads_staged", float64(r.cfg.Ingester.Sessions()))
+	set("symkeep_cache_bytes", float64(r.cfg.Cache.Bytes()))
+	if r.cfg.Certificate != nil {
+		set("symkeep_tls_cert_expiry", float64(r.cfg.Certificate.Expires().Unix()))
 	}
 }
 
 // collectDisk sends the metrics of the disks and of the alarms.
 func (m *nodeMetrics) collectDisk(set func(name string, v float64, labels ...string)) {
 	r := m.r
-	disk := r.disk.Status()
+	disk := r.cfg.Disk.Status()
 	set("symkeep_disk_used_ratio", disk.Share)
 	set("symkeep_disk_avail_bytes", float64(disk.Avail))
 	for _, l := range blobstore.Levels {
@@ -156,13 +156,13 @@ func (m *nodeMetrics) collectDisk(set func(name string, v float64, labels ...str
 		}
 		set("symkeep_disk_level", is, string(l))
 	}
-	set("symkeep_fsync_p99_seconds", r.disk.P99().Seconds())
-	set("symkeep_ballast_bytes", float64(r.disk.Reserve()))
-	if k, bytes, err := r.blobs.Quarantined(); err == nil {
+	set("symkeep_fsync_p99_seconds", r.cfg.Disk.P99().Seconds())
+	set("symkeep_ballast_bytes", float64(r.cfg.Disk.Reserve()))
+	if k, bytes, err := r.cfg.Blobs.Quarantined(); err == nil {
 		set("symkeep_quarantined", float64(k))
 		set("symkeep_quarantined_bytes", float64(bytes))
 	}
-	for name, alarms := range map[string][]catalog.Alarm{"symkeep_alarms": r.fsm.Alarms(), "symkeep_local_alarms": r.alarms.Current()} {
+	for name, alarms := range map[string][]catalog.Alarm{"symkeep_alarms": r.fsm.Alarms(), "symkeep_local_alarms": r.cfg.Alarms.Current()} {
 		codes := map[catalog.AlarmCode]int{}
 		for _, a := range alarms {
 			codes[a.Code]++

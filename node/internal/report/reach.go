@@ -23,9 +23,9 @@ const (
 // CheckNode describes the disk of this node, and checks whether it can connect to each port of the named members. This takes
 // a few seconds if a member cannot be reached.
 func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi.Check, error) {
-	out := peerapi.Check{SyncMS: r.disk.Status().SyncMS, Reaches: map[string]string{}, LocalPorts: r.cfg.LocalPorts}
+	out := peerapi.Check{SyncMS: r.cfg.Disk.Status().SyncMS, Reaches: map[string]string{}, LocalPorts: r.cfg.LocalPorts}
 	// A new client opens new connections. Existing connections would work even if a firewall blocks the port.
-	fresh := r.peers.Fresh()
+	fresh := r.cfg.Peers.Fresh()
 	defer fresh.Close()
 	var mu sync.Mutex
 	var g errgroup.Group
@@ -57,8 +57,8 @@ func (r *Reporter) CheckNode(ctx context.Context, ask []catalog.NodeID) (peerapi
 			}
 			return err
 		})
-		try(peerapi.PortGossipTCP, id, func(ctx context.Context) error { return r.gossip.ReachTCP(ctx, gossipAddr) })
-		try(peerapi.PortGossipUDP, id, func(ctx context.Context) error { return r.gossip.ReachUDP(ctx, id, gossipAddr) })
+		try(peerapi.PortGossipTCP, id, func(ctx context.Context) error { return r.cfg.Gossip.ReachTCP(ctx, gossipAddr) })
+		try(peerapi.PortGossipUDP, id, func(ctx context.Context) error { return r.cfg.Gossip.ReachUDP(ctx, id, gossipAddr) })
 	}
 	if slices.Contains(ask, r.self) {
 		out.ForeignSeeds = r.foreignSeeds(ctx)
@@ -85,7 +85,7 @@ func (r *Reporter) askChecks(ctx context.Context, views []memberView) map[catalo
 		if m.ID == r.self {
 			return r.CheckNode(ctx, all)
 		}
-		return r.peers.Check(ctx, r.members.AddrOf(m), all)
+		return r.cfg.Peers.Check(ctx, r.members.AddrOf(m), all)
 	}) {
 		checks[a.Member.ID] = memberCheck{a.Value, a.Err}
 	}

@@ -20,7 +20,7 @@ type redBuilds struct {
 func (r *redBuilds) value() (builds int, isKnown bool) {
 	const limit, pauseFactor = 3 * time.Second, 10
 	began := time.Now()
-	if r.count != nil && r.claim(began.Add(pauseFactor*limit)) {
+	if r.claim(began.Add(pauseFactor * limit)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
 		builds, err := r.count(ctx)

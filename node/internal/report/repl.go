@@ -16,8 +16,8 @@ import (
 
 // replStatus describes repair and scrub on this node.
 func (r *Reporter) replStatus() api.ReplStatus {
-	out := api.ReplStatus{Node: r.self, Name: r.name, Errors: map[string]string{}}
-	st, err := r.repl.Status()
+	out := api.ReplStatus{Node: r.self, Name: r.cfg.Name, Errors: map[string]string{}}
+	st, err := r.cfg.Replicator.Status()
 	if err != nil {
 		out.Err = err.Error()
 		return out
@@ -105,7 +105,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 		if m.ID == r.self {
 			return struct{}{}, r.ScrubNow(ctx)
 		}
-		return struct{}{}, r.peers.Scrub(ctx, r.members.AddrOf(m))
+		return struct{}{}, r.cfg.Peers.Scrub(ctx, r.members.AddrOf(m))
 	}) {
 		if a.Err != nil {
 			unasked[a.Member.Name] = a.Err.Error()
@@ -141,5 +141,5 @@ func (r *Reporter) scrubTargets(req api.ReplRequest) ([]catalog.Member, error) {
 
 // ScrubNow makes this node verify all its copies, and does not wait for the result.
 func (r *Reporter) ScrubNow(context.Context) error {
-	return r.repl.Scrub()
+	return r.cfg.Replicator.Scrub()
 }

@@ -1,5 +1,6 @@
 // Package report reports on a node and its cluster to operators: status, health, checks, alarms and metrics. It reads the
-// other parts of the node and asks the other members. It only changes alarms and the settings of repair and scrub.
+// other parts of the node and asks the other members. It only changes alarms and the settings of repair and scrub, and shrinks
+// the caches before it reports a full disk.
 package report
 
 import (
@@ -15,13 +16,23 @@ import (
 	"symkeep/internal/peerapi"
 	"symkeep/internal/serve/requestlog"
 	"symkeep/internal/store/blobstore"
-	"symkeep/internal/upstream"
+	"symkeep/node/internal/bucketbackup"
+	"symkeep/node/internal/cluster/duties"
+	"symkeep/node/internal/cluster/founding"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/cluster/membership"
+	"symkeep/node/internal/cluster/rowcheck"
+	"symkeep/node/internal/cluster/upgrade"
+	"symkeep/node/internal/datadir"
+	"symkeep/node/internal/push/ingest"
+	"symkeep/node/internal/push/validation"
 	"symkeep/node/internal/report/diskwatch"
 	"symkeep/node/internal/report/rollout"
+	"symkeep/node/internal/serve/lookup"
+	"symkeep/node/internal/serve/shares"
+	"symkeep/node/internal/serve/upstream"
 	"symkeep/raftfsm"
 	"symkeep/replication"
 )
@@ -51,65 +62,66 @@ type Config struct {
 	Audit      *audit.Log
 	Logger     *slog.Logger
 
-	ClusterID          func() catalog.ClusterID
-	RowDigests         func() []peerapi.CatalogHash           // returns the digests of the catalog's rows, the newest first
-	Checked            func() map[catalog.PackageID]int       // returns how many files this node has checked, for each package that it validates
-	Uploads            func() int                             // returns the number of incomplete uploads
-	CertificateExpires func() time.Time                       // returns when the certificate expires; nil if none was configured
-	Upstreams          func(context.Context) []upstream.State // returns the state of each upstream in the cluster
-	Bucket             func() api.BucketStatus                // may be nil
-	Shares             func() []api.ShareStatus               // may be nil
-	CannotNotify       func() string                          // returns what this node lacks to send notifications; may be nil
+	Rows        *rowcheck.Check
+	Founding    *founding.Service
+	Upgrade     *upgrade.Gate
+	Fitness     *duties.Fitness
+	Confinement *datadir.Confinement
+	Ingester    *ingest.Ingester
+	Validator   *validation.Validator
+	Locator     *lookup.Locator
+	Upstreams   *upstream.Service
+	Backups     *bucketbackup.Service
+	Releases    Releases
+	Retention   Retention
+	Certificate Certificate // nil if none was configured
 
-	Unconfirmed func() error                // returns why the catalog of this node may lack rows, or nil
-	Excluded    func() error                // returns why the other members refuse this node, or nil
-	Stopping    func() error                // returns an error if the node is stopping
-	Unfit       func() error                // returns why this node should not lead, or nil
-	Current     func(context.Context) error // returns why the catalog may still be out of date after the start of the node, or nil
-
-	Bootstrap func() error // returns why this node has not created its cluster yet, or nil; may be nil
-	Founding  func() error // returns an error while a new cluster waits for its expected nodes; may be nil
-
-	LargeReleases func(context.Context) ([]string, error) // returns a warning for each oversized pinned release; may be nil
-	RedBuilds     func(context.Context) (int, error)      // counts the versions that need action; may be nil
-
-	KeptFromRules func(context.Context) (api.RetentionTags, error) // may be nil
-
-	LocalOnly func() bool // this node requires a token from other machines, even if the API is open; may be nil
-
+	ClusterID  func() catalog.ClusterID
 	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none
 }
 
+// Releases finds the releases that need attention.
+type Releases interface {
+	LargeReleases(context.Context) ([]string, error)
+	CountRed(context.Context) (int, error)
+}
+
+// Retention finds the packages that their tags keep from the retention rules.
+type Retention interface {
+	ShowRetentionTags(context.Context) (api.RetentionTags, error)
+}
+
+// A Certificate is the one that the operator configured for HTTPS.
+type Certificate interface{ Expires() time.Time }
+
+// A Notifier says what this node lacks to send notifications.
+type Notifier interface{ Missing() string }
+
 // A Reporter describes a node and its cluster. It is safe for concurrent use.
 type Reporter struct {
+	// These parts read the Reporter themselves, so the node sets them after New, and before the first request.
+	Shares   *shares.Shares
+	Notifier Notifier
+
 	cfg     Config
 	self    catalog.NodeID
-	name    string
 	fsm     *raftfsm.FSM
 	members *members.Directory
 	leader  *leader.Link
-	changes *membership.Service
-	gossip  *gossip.Gossip
-	peers   *peerapi.Client
-	keys    *nodeauth.Keys
-	repl    *replication.Replicator
-	blobs   *blobstore.Store
-	cache   *blobstore.Cache
-	disk    *diskwatch.Watch
-	alarms  *Alarms
 	rollout *rollout.Probe
 	backups *backupRecord
-	log     *slog.Logger
 
 	requests requestlog.Requests // latest requests of debuggers to this node
 }
 
 // New returns the Reporter of a node.
 func New(cfg Config) *Reporter {
+	probe := rollout.New(rollout.Config{
+		Self: cfg.Self, Members: cfg.Members, Leader: cfg.Leader, Gossip: cfg.Gossip, Peers: cfg.Peers, Backlog: cfg.Replicator.NewBacklog(), Logger: cfg.Logger,
+	})
 	return &Reporter{
-		cfg: cfg, self: cfg.Self, name: cfg.Name, fsm: cfg.Catalog, members: cfg.Members, leader: cfg.Leader, changes: cfg.Membership,
-		gossip: cfg.Gossip, peers: cfg.Peers, keys: cfg.Keys, repl: cfg.Replicator, blobs: cfg.Blobs, cache: cfg.Cache, disk: cfg.Disk,
-		alarms: cfg.Alarms, backups: readBackupRecord(cfg.DataDir), log: cfg.Logger, rollout: newRolloutProbe(cfg),
+		cfg: cfg, self: cfg.Self, fsm: cfg.Catalog, members: cfg.Members, leader: cfg.Leader,
+		backups: readBackupRecord(cfg.DataDir), rollout: probe,
 	}
 }
 
@@ -129,3 +141,6 @@ func (r *Reporter) ClearAlarms(ctx context.Context, req api.AlarmRequest) error 
 	_, err := r.leader.Propose(ctx, cmd)
 	return err
 }
+
+// RolloutProbe returns the part that provides the checks of /readyz?for=rollout. The node must run it.
+func (r *Reporter) RolloutProbe() *rollout.Probe { return r.rollout }

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/node/internal/cluster/founding"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/cluster/membership"
@@ -36,7 +37,8 @@ func newReporter(t *testing.T, c *clustertest.Cluster) *Reporter {
 	m := members.New(clustertest.Self, "127.0.0.1:1", c.FSM, g, peers, started)
 	l := leader.New(leader.Config{Self: clustertest.Self, Started: started, FSM: c.FSM, Members: m, Peers: peers})
 	changes := membership.New(membership.Config{Self: catalog.Member{ID: clustertest.Self}, Catalog: c.FSM, Members: m, Leader: l, Gossip: g, Peers: peers, Logger: log})
-	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Members: m, Leader: l, Membership: changes, Peers: peers, Logger: log})
+	founded := founding.New(founding.Config{Catalog: c.FSM, Members: m, Gossip: g, Logger: log})
+	return New(Config{Self: clustertest.Self, Catalog: c.FSM, Members: m, Leader: l, Membership: changes, Peers: peers, Founding: founded, Logger: log})
 }
 
 // newAlarms returns the Alarms of the node self.

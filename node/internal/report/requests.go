@@ -30,7 +30,7 @@ func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr, test stri
 		case !r.members.Alive(m.ID):
 			return nil, fmt.Errorf("node %s is dead: %w", m.Name, catalog.ErrUnavailable)
 		}
-		return r.peers.DebuggerRequests(ctx, r.members.AddrOf(m), from, test)
+		return r.cfg.Peers.DebuggerRequests(ctx, r.members.AddrOf(m), from, test)
 	}) {
 		out.Requests = append(out.Requests, a.Value...)
 		if a.Err != nil {
@@ -50,16 +50,16 @@ func (r *Reporter) OwnRequests(from netip.Addr, test string) []api.DebuggerReque
 }
 
 func (r *Reporter) describeAccess(a catalog.Access) api.ClusterAccess {
-	return api.NewClusterAccess(a, r.cfg.LocalOnly != nil && r.cfg.LocalOnly())
+	return api.NewClusterAccess(a, r.cfg.Confinement.Applies())
 }
 
 // ClientSettings returns what a client needs in order to connect. It reads the local catalog, so it works without a leader.
 func (r *Reporter) ClientSettings(context.Context) (api.ClientSettings, error) {
 	s := r.fsm.Settings()
 	out := api.ClientSettings{URL: s.URL, Access: r.describeAccess(s.Access)}
-	if r.cfg.CertificateExpires != nil {
+	if r.cfg.Certificate != nil {
 		out.Certificate = api.CertificateGiven
-	} else if out.Authority = r.keys.Authorities(); out.Authority != "" {
+	} else if out.Authority = r.cfg.Keys.Authorities(); out.Authority != "" {
 		out.Certificate = api.CertificateOwn
 	}
 	if s.Access.Debuggers { // strangers have no use for the addresses then

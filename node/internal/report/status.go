@@ -25,16 +25,13 @@ import (
 // PeerStatus describes this node to other members.
 func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
 	st := peerapi.Status{
-		ID: r.self, Name: r.name, Version: r.cfg.Version, PeerAddr: r.cfg.PeerAddr, AppliedIndex: r.fsm.AppliedIndex(),
-		Keys: r.keys.Ring().State(), Feature: raftfsm.MaxFeature, Disk: r.disk.Status(), Alarms: r.alarms.Current(), Checking: r.cfg.Checked(),
-		FolderBackup: r.backups.times(),
-	}
-	if r.cfg.Shares != nil {
-		st.Shares = r.cfg.Shares()
+		ID: r.self, Name: r.cfg.Name, Version: r.cfg.Version, PeerAddr: r.cfg.PeerAddr, AppliedIndex: r.fsm.AppliedIndex(),
+		Keys: r.cfg.Keys.Ring().State(), Feature: raftfsm.MaxFeature, Disk: r.cfg.Disk.Status(), Alarms: r.cfg.Alarms.Current(), Checking: r.cfg.Validator.Checked(),
+		FolderBackup: r.backups.times(), Shares: r.Shares.Status(),
 	}
 	_, hash := r.fsm.Hash()
-	st.FSMHash, st.Contents = hash.String(), r.cfg.RowDigests()
-	if err := r.cfg.Unfit(); err != nil {
+	st.FSMHash, st.Contents = hash.String(), r.cfg.Rows.Digests()
+	if err := r.cfg.Fitness.Unfit(); err != nil {
 		st.Unfit = err.Error()
 	}
 	if c := r.leader.Raft(); c != nil {
@@ -50,12 +47,12 @@ func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
 	if repl.Err != "" {
 		return st, errors.New(repl.Err)
 	}
-	repl.Comparing = repl.Comparing || r.cfg.Unconfirmed() != nil
+	repl.Comparing = repl.Comparing || r.cfg.Rows.Unconfirmed() != nil
 	st.Repl = &repl
 	st.Missing, st.MissBytes, st.Queue, st.Orphans = repl.Missing, repl.MissBytes, repl.Queue, repl.Orphans
 	st.Quarantined = repl.Scrub.Quarantined
 	var err error
-	st.Holds, st.HoldsBytes, err = r.blobs.Totals()
+	st.Holds, st.HoldsBytes, err = r.cfg.Blobs.Totals()
 	st.Blobs = int(st.Holds)
 	st.Now = fault.Now().UnixMilli() // read last, so that the caller can compare it with its own clock
 	return st, err
@@ -75,7 +72,7 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	asking.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
-		st.Upstreams = r.cfg.Upstreams(ctx)
+		st.Upstreams = r.cfg.Upstreams.States(ctx)
 	})
 	views := r.askMembers(ctx)
 	asking.Wait()
@@ -107,16 +104,16 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	st.Lost, st.Bucket = lost.Needed, r.bucketStatus()
 	r.computeHealth(&st, roles, lost.Deleted)
 	if i := slices.IndexFunc(answers, func(a peerapi.Status) bool { return a.IsLeader }); i >= 0 && st.Leader == "" {
-		st.Reasons = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, gets no heartbeats from the leader %s", r.name, answers[i].Name))
+		st.Reasons = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, gets no heartbeats from the leader %s", r.cfg.Name, answers[i].Name))
 	}
-	if err := r.changes.Refused(); err != nil {
-		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.name, err)), false
+	if err := r.cfg.Membership.Refused(); err != nil {
+		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.cfg.Name, err)), false
 	}
 	if behind != nil {
-		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.name, behind)), false
+		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.cfg.Name, behind)), false
 	}
 	if text := differentRows(answers); text != "" {
-		r.log.Error("catalogs differ", "err", text)
+		r.cfg.Logger.Error("catalogs differ", "err", text)
 		st.Reasons, st.Healthy = append(st.Reasons, text), false
 	}
 	st.Replicating = r.onlyReplicating(st, answers, lost.Deleted)
@@ -221,7 +218,7 @@ func (r *Reporter) nodeStatus(ctx context.Context, v memberView, role string, co
 		s.LastContact = v.contact.Milliseconds()
 	}
 	if m.Draining {
-		progress := r.changes.DrainProgress(ctx, m)
+		progress := r.cfg.Membership.DrainProgress(ctx, m)
 		s.Drain = &progress
 	}
 	if !v.answered {
@@ -272,8 +269,8 @@ func mergeAlarms(standing []catalog.Alarm, said []peerapi.Status) []catalog.Alar
 
 // Ready returns the checks that say whether clients should use this node for a purpose.
 func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
-	checks := []health.Check{{Name: "stopping", Err: r.cfg.Stopping()}}
-	if r.changes.Leaving() { // its catalog is no longer updated
+	checks := []health.Check{{Name: "stopping", Err: r.cfg.Fitness.Stopping()}}
+	if r.cfg.Membership.Leaving() { // its catalog is no longer updated
 		return append(checks, health.Check{Name: "member", Err: errors.New("this node left its cluster: stop it")})
 	}
 	c := r.leader.Raft()
@@ -281,9 +278,9 @@ func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 		return append(checks, health.Check{Name: "member", Err: r.noClusterError()})
 	}
 	_, err := r.fsm.Member(r.self)
-	err = cmp.Or(r.changes.Refused(), err) // the row may remain in the local catalog after the other members have removed it
-	checks = append(checks, health.Check{Name: "member", Err: err}, health.Check{Name: "current", Err: r.cfg.Current(ctx)})
-	if err := r.foundingError(); err != nil && (p == health.ForRollout || p == health.ForIngest) {
+	err = cmp.Or(r.cfg.Membership.Refused(), err) // the row may remain in the local catalog after the other members have removed it
+	checks = append(checks, health.Check{Name: "member", Err: err}, health.Check{Name: "current", Err: r.current(ctx)})
+	if err := r.cfg.Founding.Incomplete(); err != nil && (p == health.ForRollout || p == health.ForIngest) {
 		checks = append(checks, health.Check{Name: "bootstrap", Err: err})
 	}
 	if p == health.ForRollout {
@@ -298,21 +295,18 @@ func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 	lctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	checks = append(checks, health.Check{Name: "leader", Err: r.leader.ConfirmApplied(lctx)})
-	return append(checks, health.Check{Name: "disk", Err: r.disk.PushError()}, health.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
+	return append(checks, health.Check{Name: "disk", Err: r.cfg.Disk.PushError()}, health.Check{Name: api.CheckCopies, Err: r.storageError(ctx)})
 }
 
-// foundingError returns an error while a new cluster waits for its expected nodes.
-func (r *Reporter) foundingError() error {
-	if r.cfg.Founding == nil {
-		return nil
+// current returns why the catalog may still be out of date after the start of the node, or nil.
+func (r *Reporter) current(ctx context.Context) error {
+	if err := r.cfg.Upgrade.Err(); err != nil {
+		return err
 	}
-	return r.cfg.Founding()
+	return r.cfg.Locator.UpToDate(ctx)
 }
 
 // noClusterError says what a node without a cluster is waiting for.
 func (r *Reporter) noClusterError() error {
-	if r.cfg.Bootstrap == nil {
-		return leader.ErrNoCluster
-	}
-	return cmp.Or(r.changes.Refused(), r.cfg.Bootstrap(), leader.ErrNoCluster)
+	return cmp.Or(r.cfg.Membership.Refused(), r.cfg.Founding.Waiting(), leader.ErrNoCluster)
 }

@@ -70,7 +70,7 @@ const (
 // storageError returns an error if too few members can store copies. It asks members only until enough of them can.
 func (r *Reporter) storageError(ctx context.Context) error {
 	s := storage{need: catalog.WriteQuorum(r.fsm.Settings().Replicas, len(r.members.All()))}
-	s.add(r.name, "", r.disk.Status())
+	s.add(r.cfg.Name, "", r.cfg.Disk.Status())
 	var working, others []catalog.Member
 	for _, m := range r.members.Others() {
 		if r.members.Works(m.ID) {

@@ -19,7 +19,7 @@ func (r *Reporter) updateUnreachableAlarms(ctx context.Context) {
 	outages, complete := r.members.Health().Outages(r.leader.Voters())
 	for _, m := range r.members.All() {
 		involves := func(o livepeers.Outage) bool { return o.Culprit == m.ID || o.To == m.ID }
-		_, isDead := r.alarms.Standing(m.ID, catalog.AlarmNodeDead)
+		_, isDead := r.cfg.Alarms.Standing(m.ID, catalog.AlarmNodeDead)
 		recovered := complete && r.members.Works(m.ID) && !slices.ContainsFunc(outages, involves)
 		switch text := r.unreachableText(m, outages); {
 		case isDead, r.members.PlannedAbsence(m) > 0, recovered:

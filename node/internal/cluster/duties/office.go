@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
@@ -19,6 +20,7 @@ import (
 	"symkeep/node/internal/cluster/membership"
 	"symkeep/node/internal/cluster/rowcheck"
 	"symkeep/node/internal/cluster/upgrade"
+	"symkeep/node/internal/datadir"
 	"symkeep/raftfsm"
 )
 
@@ -29,20 +31,21 @@ type Duty func(context.Context) error
 
 // An Office runs the leader's duties. It advances cluster time and removes unused rows itself, and the other parts add their duties.
 type Office struct {
-	Name       string
-	DataDir    string
-	Catalog    *raftfsm.FSM
-	Members    *members.Directory
-	Leader     *leader.Link
-	Membership *membership.Service
-	Rows       *rowcheck.Check
-	Upgrade    *upgrade.Gate
-	Logger     *slog.Logger
+	Name        string
+	DataDir     string
+	Catalog     *raftfsm.FSM
+	Members     *members.Directory
+	Leader      *leader.Link
+	Membership  *membership.Service
+	Rows        *rowcheck.Check
+	Upgrade     *upgrade.Gate
+	Keys        *nodeauth.Keys
+	Confinement *datadir.Confinement
+	Logger      *slog.Logger
 
 	ClusterID   func() catalog.ClusterID
 	NewSettings catalog.Settings // for a cluster that this node creates
-	Secure      func() bool      // reports whether this node has a cluster key
-	HasNewKey   func() bool      // reports whether this single node got its key at a start, and doesn't require tokens yet
+	WantsKey    bool             // the configuration asks for a cluster key
 
 	Watches   []Duty // start at once
 	Decisions []Duty // start when this node can rely on its rows
@@ -145,7 +148,7 @@ func (o *Office) takeOffice(ctx context.Context, term uint64) error {
 			return err
 		}
 	}
-	if o.HasNewKey() {
+	if o.mayHaveNewKey() {
 		if err := o.requireTokens(); err != nil {
 			return err
 		}
@@ -157,11 +160,18 @@ func (o *Office) takeOffice(ctx context.Context, term uint64) error {
 	return nil
 }
 
+// mayHaveNewKey reports whether this is a single node that was told to use a cluster key, and still serves only its own machine.
+func (o *Office) mayHaveNewKey() bool {
+	all := o.Catalog.Members()
+	isSingle := len(all) == 1 && all[0].ID == o.Membership.Self().ID
+	return isSingle && o.WantsKey && o.Confinement.Applies()
+}
+
 // requireTokens makes clients need tokens if this node has a cluster key. The leader calls it for a new or restored cluster, and for
 // a single node with a new key.
 func (o *Office) requireTokens() error {
 	closed := o.Catalog.Access()
-	if !o.Secure() || closed.API {
+	if !o.Keys.Ring().Secure() || closed.API {
 		return nil
 	}
 	closed.API = true

@@ -115,6 +115,9 @@ func (l *Link) Joined() error {
 	return nil
 }
 
+// Excluded returns why the other members refuse this node, or nil.
+func (l *Link) Excluded() error { return l.cfg.Excluded() }
+
 // Leads reports whether this node is the leader according to Raft. Another node may have been elected since.
 func (l *Link) Leads() bool {
 	r := l.Raft()

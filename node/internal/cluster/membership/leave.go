@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
@@ -225,4 +227,35 @@ func (s *Service) MaintainMember(ctx context.Context, r api.NodeRequest) error {
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetMaintenance{Node: m.ID, Millis: millis})
 	return err
+}
+
+// WasRemoved reports whether a node that presents itself as a member was removed from the cluster. If this node does not
+// know the caller, the caller may have joined a moment ago. So a leader has to confirm that this node is up to date. Without
+// a leader the cluster key is enough, because the caller may become the next leader.
+func (s *Service) WasRemoved(ctx context.Context, id catalog.NodeID) bool {
+	unknown := func() bool {
+		_, err := s.fsm.Member(id)
+		return err != nil
+	}
+	r := s.leader.Raft()
+	if r == nil || len(s.members.All()) == 0 || !unknown() {
+		return false
+	}
+	if _, leader := r.LeaderWithID(); leader == "" || leader == raft.ServerID(id) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return s.leader.ConfirmApplied(ctx) == nil && unknown()
+}
+
+// DisconnectRemoved closes the connections of nodes that were removed from the member table since before. It returns the
+// present table.
+func (s *Service) DisconnectRemoved(before []catalog.Member) []catalog.Member {
+	table := s.members.All()
+	in := func(ms []catalog.Member, id catalog.NodeID) bool {
+		return slices.ContainsFunc(ms, func(m catalog.Member) bool { return m.ID == id })
+	}
+	s.keys.Dismiss(func(id catalog.NodeID) bool { return in(before, id) && !in(table, id) })
+	return table
 }

@@ -56,7 +56,7 @@ func New(t testing.TB) *Cluster {
 // NewAt is New at a feature level. A test may use a level below raftfsm.PreviousFeature to write old data, and then raises it.
 func NewAt(t testing.TB, level int) *Cluster {
 	t.Helper()
-	fsm, err := raftfsm.Open(filepath.Join(t.TempDir(), "fsm.db"))
+	fsm, err := raftfsm.Open(filepath.Join(MemoryDir(t), "fsm.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/node/internal/cluster"
-	"symkeep/node/internal/cluster/leader"
 	"symkeep/raftfsm"
 )
 
@@ -22,7 +21,7 @@ import (
 type Settings struct {
 	*Service
 	Node   string // the name of this node
-	Leader *leader.Link
+	Leader Leader
 	// AwaitVisible returns when every node has applied a log entry, or has stopped serving.
 	AwaitVisible func(ctx context.Context, index uint64) (expired []string)
 	FindKeys     func(context.Context, []api.FindQuery) ([]api.FindResponse, error)
@@ -145,4 +144,10 @@ func (s Settings) check(c raftfsm.Command) error {
 		return fmt.Errorf("%s %w", feature, err)
 	}
 	return nil
+}
+
+// A Leader commits changes, once this node has joined a cluster.
+type Leader interface {
+	cluster.Client
+	Joined() error
 }

@@ -26,6 +26,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/internal/validate"
 	"symkeep/node/internal/cluster/consensus"
 	"symkeep/node/nodetest/childtest"
 	"symkeep/raftfsm"
@@ -444,4 +445,14 @@ func serverRoles(c *consensus.Instance) map[catalog.NodeID]string {
 		}
 	}
 	return roles
+}
+
+// startClusterWithoutLines starts a cluster whose policy accepts packages without any line information.
+func startClusterWithoutLines(t *testing.T, k int) []*testNode {
+	t.Helper()
+	nodes := startCluster(t, k)
+	if _, err := nodes[0].c.SetPolicy(t.Context(), api.PolicyRequest{Allow: &[]string{validate.CodeNoLines}}); err != nil {
+		t.Fatal(err)
+	}
+	return nodes
 }

@@ -1,17 +1,13 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -39,22 +35,9 @@ func TestOneNode(t *testing.T) {
 		}{
 			{"push", testPush},
 			{"miss now", testMissNow},
-			{"resume", testResume},
-			{"wrong bytes", testWrongBytes},
-			{"one blob twice", testOneBlobTwice},
-			{"one digest, two lengths", testTwoLengths},
-			{"commit without blobs", testCommitLacking},
-			{"idempotency", testIdempotency},
 			{"gate", testGate},
-			{"list by label", testListByLabel},
 			{"peer port", testPeerPort},
 			{"living name", testLivingName},
-			{"slow uploads", testSlowUploads},
-			{"archive", testArchive},
-			{"archive refused", testArchiveRefused},
-			{"submit", testSubmit},
-			{"turns of drafts", testSubmitTurns},
-			{"submit with a key", testSubmitWithKey},
 			{"slow senders", testSlowSenders},
 			{"file keys", testFileKeys},
 			{"stuck", testStuck},
@@ -85,213 +68,9 @@ func testPush(t *testing.T, n *testNode) {
 // errCut is why a body ends early.
 var errCut = errors.New("cut by the test")
 
-// testResume: the acknowledged bytes of a broken upload need not be sent again, and
-// no others can stand in for them.
-func testResume(t *testing.T, n *testNode) {
-	f := breakpad(3, 3<<20)
-	id := n.open("resume", f)
-	size := int64(len(f.bytes))
-	cut := io.MultiReader(bytes.NewReader(f.bytes[:2<<20]), failing{errCut})
-	if _, err := n.c.Upload(t.Context(), id, f.digest(), 0, size, cut); err == nil {
-		t.Fatal("upload of a body that breaks off succeeded")
-	}
-	var acked int64
-	eventually(t, 5*time.Second, func() bool { // the server reads what is on the way
-		var complete bool
-		var err error
-		if acked, complete, err = n.c.UploadOffset(t.Context(), id, f.digest()); err != nil || complete {
-			t.Fatalf("UploadOffset = %d, complete %t, %v", acked, complete, err)
-		}
-		return acked >= 1<<20
-	}, func() string { return fmt.Sprintf("%d bytes are acknowledged of 2 MiB sent", acked) })
-
-	var err error
-	eventually(t, 20*time.Second, func() bool {
-		_, err = n.c.Upload(t.Context(), id, f.digest(), acked-1, size, bytes.NewReader(f.bytes[acked-1:]))
-		return !wasReset(err)
-	}, func() string { return "every answer is lost" })
-	wantError(t, "upload from another offset", err, catalog.ErrConflict)
-	var r catalog.Receipt
-	eventually(t, 20*time.Second, func() bool { // as an agent does while the server still reads what was on the way
-		if acked, _, err = n.c.UploadOffset(t.Context(), id, f.digest()); err == nil {
-			r, err = n.c.Upload(t.Context(), id, f.digest(), acked, size, bytes.NewReader(f.bytes[acked:]))
-		}
-		return !worthRetry(err)
-	}, func() string { return fmt.Sprintf("the rest from %d on is refused: %v", acked, err) })
-	if err != nil || r.Digest != f.digest() || r.RawSize != size || len(r.Holders) != 1 {
-		t.Fatalf("upload of the rest = %+v, %v", r, err)
-	}
-	n.commit(id, f) // its upload finds the blob held
-	if st := n.await(id); st.State != catalog.StateGood {
-		t.Fatalf("package is %s, want good", st.State)
-	}
-	n.serves(f)
-}
-
-// worthRetry reports whether an agent uploads again.
-func worthRetry(err error) bool {
-	return errors.Is(err, catalog.ErrConflict) || errors.Is(err, catalog.ErrUnavailable) || wasReset(err)
-}
-
-// wasReset reports whether the answer to an upload was lost. A server that answers
-// before the body has come closes the connection, and a client that sends already,
-// because the machine was slow, may find it reset, or closed, before it reads the answer.
-func wasReset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.EOF)
-}
-
 type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
-
-// testWrongBytes: bytes that are not those announced are refused with a reason, and
-// the right ones are taken afterwards.
-func testWrongBytes(t *testing.T, n *testNode) {
-	f := breakpad(4, 1000)
-	id := n.open("wrong", f)
-	other := bytes.Clone(f.bytes)
-	other[500]++
-	_, err := n.c.Upload(t.Context(), id, f.digest(), 0, int64(len(other)), bytes.NewReader(other))
-	wantError(t, "upload of other bytes", err, catalog.ErrInvalid)
-	if err == nil || !strings.Contains(err.Error(), f.digest().String()) || !strings.Contains(err.Error(), "push again") {
-		t.Errorf("upload of other bytes: error %q does not say what was announced and what to do", err)
-	}
-	_, err = n.c.Upload(t.Context(), id, f.digest(), 0, int64(len(f.bytes))+1, bytes.NewReader(append(other, 0)))
-	wantError(t, "upload of another length", err, catalog.ErrInvalid)
-	stranger := breakpad(5, 1000)
-	wantError(t, "upload of a file that is not listed", n.upload(id, stranger), catalog.ErrNotFound)
-	n.commit(id, f)
-	n.await(id)
-}
-
-// testOneBlobTwice: an agent sends a file while another is half way through it.
-func testOneBlobTwice(t *testing.T, n *testNode) {
-	f := breakpad(6, 2<<20)
-	size := int64(len(f.bytes))
-	first, second := n.open("twice 1", f), n.open("twice 2", f)
-	persist := func(id catalog.PackageID, err error) error { // what agents do
-		for worthRetry(err) {
-			var acked int64
-			if acked, _, err = n.c.UploadOffset(t.Context(), id, f.digest()); err == nil && acked < size {
-				_, err = n.c.Upload(t.Context(), id, f.digest(), acked, size, bytes.NewReader(f.bytes[acked:]))
-			}
-		}
-		return err
-	}
-	half, came := make(chan struct{}), make(chan struct{})
-	halfOnce, cameOnce := sync.OnceFunc(func() { close(half) }), sync.OnceFunc(func() { close(came) })
-	var both sync.WaitGroup
-	both.Go(func() {
-		meet := readFunc(func([]byte) (int, error) { halfOnce(); <-came; return 0, io.EOF })
-		body := io.MultiReader(bytes.NewReader(f.bytes[:1<<20]), meet, bytes.NewReader(f.bytes[1<<20:]))
-		_, err := n.c.Upload(t.Context(), first, f.digest(), 0, size, body)
-		if err := persist(first, err); err != nil {
-			t.Errorf("upload that another one came to: %v", err)
-		}
-	})
-	both.Go(func() {
-		<-half
-		defer cameOnce()
-		meet := readFunc(func([]byte) (int, error) { cameOnce(); return 0, io.EOF })
-		_, err := n.c.Upload(t.Context(), second, f.digest(), 0, size, io.MultiReader(meet, bytes.NewReader(f.bytes)))
-		cameOnce() // it may be refused from its header
-		if err := persist(second, err); err != nil {
-			t.Errorf("upload that came to another one: %v", err)
-		}
-	})
-	both.Wait()
-	for _, id := range []catalog.PackageID{first, second} {
-		n.commit(id, f)
-		if st := n.await(id); st.State != catalog.StateGood {
-			t.Errorf("package is %s, want good", st.State)
-		}
-	}
-	n.serves(f)
-}
-
-type readFunc func([]byte) (int, error)
-
-func (r readFunc) Read(p []byte) (int, error) { return r(p) }
-
-// testTwoLengths: a package that lists a digest with a wrong length does not keep
-// one that lists the right length from uploading, not even with a broken upload.
-func testTwoLengths(t *testing.T, n *testNode) {
-	f := breakpad(7, 2000)
-	r, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "lengths", Product: "app", Version: "1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	wrong := f.entry()
-	wrong.Size += 10
-	if _, err := n.c.AddFiles(t.Context(), r.Package, api.AddFilesRequest{Files: []api.FileEntry{wrong}}); err != nil {
-		t.Fatal(err)
-	}
-	cut := io.MultiReader(bytes.NewReader(f.bytes[:1000]), failing{errCut})
-	if _, err := n.c.Upload(t.Context(), r.Package, f.digest(), 0, wrong.Size, cut); err == nil {
-		t.Fatal("upload of a body that breaks off succeeded")
-	}
-	id := n.open("lengths right", f)
-	n.commit(id, f)
-	n.await(id)
-	if _, err = n.c.Commit(t.Context(), r.Package, api.CommitRequest{Files: 1}); err == nil {
-		t.Error("commit of a file with a wrong length succeeded")
-	}
-}
-
-func testCommitLacking(t *testing.T, n *testNode) {
-	a, b := breakpad(8, 100), breakpad(9, 100)
-	id := n.open("lacking", a, b)
-	if err := n.upload(id, a); err != nil {
-		t.Fatal(err)
-	}
-	r, err := n.c.Commit(t.Context(), id, api.CommitRequest{Files: 2})
-	if err != nil || r.State != catalog.StateOpen || !slices.Equal(r.Lacking, []catalog.Digest{b.digest()}) {
-		t.Fatalf("commit without a blob = %+v, %v, want open, lacking %s", r, err, b.digest())
-	}
-	if err := n.upload(id, b); err != nil {
-		t.Fatal(err)
-	}
-	_, err = n.c.Commit(t.Context(), id, api.CommitRequest{Files: 1})
-	wantError(t, "commit of another number of files", err, catalog.ErrConflict)
-	n.commit(id, a, b)
-	n.await(id)
-	again, err := n.c.Commit(t.Context(), id, api.CommitRequest{Files: 2})
-	if err != nil || again.State == catalog.StateOpen {
-		t.Errorf("second commit = %+v, %v, want the state it has come to", again, err)
-	}
-	wantError(t, "upload after the commit", n.upload(id, breakpad(10, 10)), catalog.ErrConflict)
-}
-
-func testListByLabel(t *testing.T, n *testNode) {
-	r, err := n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "labelled", Product: "app", Version: "1", Labels: map[string]string{"branch": "dev"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for branch, want := range map[string][]catalog.PackageID{"dev": {r.Package}, "main": nil} {
-		page, err := n.c.Packages(t.Context(), api.PackagesQuery{Labels: map[string]string{"branch": branch}})
-		var got []catalog.PackageID
-		for _, p := range page.Packages {
-			got = append(got, p.ID)
-		}
-		if err != nil || !slices.Equal(got, want) {
-			t.Errorf("packages of branch %s = %v, %v, want %v", branch, got, err, want)
-		}
-	}
-}
-
-func testIdempotency(t *testing.T, n *testNode) {
-	a, b := breakpad(11, 100), breakpad(12, 100)
-	id := n.open("same", a)
-	if again := n.open("same", a); again != id {
-		t.Errorf("second open under one key = %s, want %s", again, id)
-	}
-	_, err := n.c.AddFiles(t.Context(), id, api.AddFilesRequest{Files: []api.FileEntry{b.entry()}})
-	wantError(t, "another file under a number", err, catalog.ErrConflict)
-	_, err = n.c.Open(t.Context(), api.OpenRequest{IdempotencyKey: "same", Product: "app", Version: "2"})
-	wantError(t, "another version under one key", err, catalog.ErrConflict)
-	_, err = n.c.Open(t.Context(), api.OpenRequest{Product: "app", Version: "2"})
-	wantError(t, "open without a key", err, catalog.ErrInvalid)
-}
 
 // testPeerPort: other clusters and strangers get nothing from the peer address, and
 // one that belongs to none may only ask to join.
@@ -440,7 +219,7 @@ func testRestart(t *testing.T, n *testNode) {
 		t.Errorf("cluster after a restart = %s, want %s", got, before)
 	}
 	n.serves(breakpad(1, 100))
-	n.serves(breakpad(3, 3<<20))
+	n.serves(breakpad(2, 1<<20+1))
 	eventually(t, 5*time.Second, func() bool {
 		return strings.Contains(n.log.String(), "flag that differs from the cluster setting")
 	}, func() string { return "the log does not say that --replicas differs" })

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha1"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"mime/multipart"
@@ -322,5 +323,14 @@ func testSentrySkipped(t *testing.T, nodes []*testNode) {
 	u.assemble("ok")
 	if p := u.wantPackages(catalog.StateGood)[0]; p.Files != 1 {
 		t.Errorf("package = %+v, want only the symbol file", p)
+	}
+}
+
+// wantVersions checks how many versions the list of a product's releases has.
+func (n *testNode) wantVersions(product string, want int) {
+	n.t.Helper()
+	page, err := n.c.Releases(n.t.Context(), api.ReleasesQuery{Product: product})
+	if page.Total != want || err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		n.t.Errorf("versions of %s = %+v, %v, want %d", product, page, err, want)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -80,88 +79,6 @@ func TestZipDownload(t *testing.T) {
 			check(t, os.DirFS(cmd.Dir))
 		})
 	}
-}
-
-// TestZipAborted expects that a download that cannot be completed fails both as an HTTP response and as an archive.
-func TestZipAborted(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
-		large, last := breakpad(1, 4<<20), breakpad(2, 100)
-		wantAborted := func(why string, interrupt func(catalog.PackageID) error) {
-			id := n.push(why, large, last)
-			resp, err := n.web.Get(n.c.Base() + zipPath(id))
-			if err != nil || resp.StatusCode != http.StatusOK {
-				t.Fatalf("%s: the download did not start: %v, %v", why, resp, err)
-			}
-			defer resp.Body.Close()
-			if err := interrupt(id); err != nil {
-				t.Fatal(err)
-			}
-			body, readErr := io.ReadAll(resp.Body)
-			_, zipErr := zip.NewReader(bytes.NewReader(body), int64(len(body)))
-			if readErr == nil || zipErr == nil {
-				t.Errorf("%s: download error = %v, archive error = %v, want both", why, readErr, zipErr)
-			}
-		}
-		wantAborted("deleted", func(id catalog.PackageID) error {
-			return n.packageTable.DeletePackage(t.Context(), id, api.DeleteRequest{})
-		})
-		wantAborted("lost", func(catalog.PackageID) error { return n.blobs.Quarantine(last.digest(), "lost") })
-	})
-}
-
-func TestZipOnlyOfGoodPackages(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
-		good, broken := breakpad(1, 100), content{"app.pdb", []byte("<html>Not found</html>")}
-		failed := n.open("failed", good, broken)
-		n.commit(failed, good, broken)
-		n.await(failed)
-		purged := n.push("purged", breakpad(2, 100))
-		if err := n.packageTable.PurgePackage(t.Context(), purged, api.DeleteRequest{}); err != nil {
-			t.Fatal(err)
-		}
-		for state, id := range map[string]catalog.PackageID{"failed": failed, "purged": purged, "open": n.open("open", good)} {
-			if status, body := n.get(zipPath(id)); status != http.StatusConflict || !strings.Contains(string(body), "is "+state) {
-				t.Errorf("zip of a %s package = %d %.200q, want 409", state, status, body)
-			}
-		}
-	})
-}
-
-// TestZipForHTTP10 expects a body without chunks, and a reset if it cannot be completed.
-func TestZipForHTTP10(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		n, last := newTestNode(t, "n1"), breakpad(2, 100)
-		n.cfg.InsecureCluster = true // otherwise HTTP/1.0 counts as a proxy
-		n.start()
-		awaitHealthy(t, n)
-		id := n.push("app", breakpad(1, 100_000), last)
-		download := func(method string) (head, body []byte, err error) {
-			conn, err := testNet.DialContext(t.Context(), "tcp", n.httpAdvertised)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer conn.Close()
-			fmt.Fprintf(conn, "%s %s HTTP/1.0\r\nHost: %s\r\n\r\n", method, zipPath(id), n.httpAdvertised)
-			response, err := io.ReadAll(conn)
-			head, body, _ = bytes.Cut(response, []byte("\r\n\r\n"))
-			return head, body, err
-		}
-		_, want := n.get(zipPath(id))
-		for range 40 { // more than may run at once
-			if head, body, err := download("HEAD"); err != nil || !bytes.Contains(head, []byte(" 200 ")) || len(body) > 0 {
-				t.Fatalf("HEAD = %q with %d bytes, %v, want 200 without a body", head, len(body), err)
-			}
-		}
-		if head, body, err := download("GET"); err != nil || bytes.Contains(head, []byte("chunked")) || !bytes.Equal(body, want) {
-			t.Errorf("GET = %q with %d bytes, %v, want the %d bytes of the archive", head, len(body), err, len(want))
-		}
-		n.blobs.Quarantine(last.digest(), "lost")
-		if _, body, err := download("GET"); err == nil {
-			t.Errorf("an incomplete download ends normally after %d bytes", len(body))
-		}
-	})
 }
 
 // TestZipWithPausedClient expects that a pause is allowed, and that a purge doesn't wait for its end.

@@ -24,17 +24,17 @@ export GORACE="atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216 suppressio
 concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|notify|serve/deliver|store/(blobstore|bucket/download|diskcache)|testenv/memnet))(/|$)'
 
 # Of those, the detector skips these, whose tests spend their time in the catalog.
-sequential='^symkeep/node/internal/packages/(retention|statistics|releases)$'
+sequential='^symkeep/node/internal/packages(/(retention|statistics|releases))?$'
 
 # The package node simulates whole clusters, which takes four times as long with the detector. So RACE=1 uses it only for
 # this test, and for the test that second_cluster chooses.
 clusters='^TestThreeNodes$'
 
 # These tests in the node package only reach their full length without the race detector.
-simulations='^Test(BucketFailingRequests|BucketMonths|ReleaseYears)$'
+simulations='^Test(BucketFailingRequests|BucketMonths)$'
 
 # These packages start first, so that no processor waits for one of them at the end.
-longest='node symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
+longest='node node/internal/packages symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
 # second_cluster prints the name of another test that starts a cluster. The hash of the commit chooses it, so all tests get their turn,
 # and a second run repeats the first.

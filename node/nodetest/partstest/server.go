@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/api/health"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/notify"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/testenv/memnet"
@@ -33,6 +34,7 @@ import (
 	"symkeep/node/internal/packages/deletion"
 	"symkeep/node/internal/packages/releases"
 	"symkeep/node/internal/packages/retention"
+	"symkeep/node/internal/packages/statistics"
 	"symkeep/node/internal/push/ingest"
 	"symkeep/node/internal/push/validation"
 	"symkeep/node/internal/serve/explain"
@@ -79,6 +81,7 @@ type Server struct {
 	replicator *replication.Replicator
 	locator    *lookup.Locator
 	validator  *validation.Validator
+	counter    *statistics.Counter
 	runner     child.Runner
 	alarms     sync.Map // texts by catalog.AlarmCode
 }
@@ -93,8 +96,7 @@ func Start(t *testing.T) *Server {
 func StartWithoutLines(t *testing.T) *Server {
 	t.Helper()
 	s := Start(t)
-	_, err := s.API.SetPolicy(t.Context(), api.PolicyRequest{Allow: &[]string{validate.CodeNoLines}})
-	s.must(err)
+	s.Cluster.Apply(raftfsm.ChangeSettings{Policy: &catalog.Policy{Allow: []string{validate.CodeNoLines}}})
 	return s
 }
 
@@ -115,7 +117,7 @@ func StartAt(t *testing.T, level int) *Server {
 	expirer := &deletion.Expirer{Catalog: s.FSM, Cluster: c, Logger: s.log, SetAlarm: func(code catalog.AlarmCode, text string) { s.alarms.Store(code, text) }}
 	s.run(
 		c.runUpkeep, s.Ingester.Run, s.validator.Run, s.Releases.Run, s.Releases.Lead, s.Retention.RunUses, s.Retention.RunRetention,
-		expirer.Run, s.Upstreams.Run,
+		expirer.Run, s.Upstreams.Run, s.counter.RunStatistics,
 		func(ctx context.Context) error { return public.Run(ctx, ln) },
 		func(ctx context.Context) error {
 			s.FSM.MaintainIndex(ctx, s.log)
@@ -178,7 +180,7 @@ func (s *Server) connectParts() {
 	upstreams, err := upstream.Open(upstream.Config{
 		Self: self, Catalog: s.FSM, Members: directory, Peers: peers, Store: s.Blobs, CacheBytes: 1 << 30, Child: s.runner, Logger: s.log,
 		PrivacyOf:   func(name string) catalog.Privacy { return s.Explainer.PrivacyOf(name) },
-		Environment: protocol.Environment{UserAgent: "symkeep", Dial: Network.DialContext},
+		Environment: protocol.Environment{UserAgent: "symkeep", Dial: Network.DialContext, Secret: notify.SecretFile("").Secret},
 	})
 	s.must(err)
 	s.Explainer = explain.New(self, s.FSM, c, peers, upstreams)
@@ -186,6 +188,7 @@ func (s *Server) connectParts() {
 	s.Releases = releases.New(s.FSM, c, upstreams, s.log, s.Explainer.Behind)
 	explain.UseWaivers(s.Explainer, s.Releases.WaiversOf)
 	s.Retention = retention.New(s.FSM, s.Releases.Deleter(), nil, s.log)
+	s.counter = statistics.New(s.FSM, s.log, func(context.Context) (api.ClusterStatus, error) { return api.ClusterStatus{}, nil })
 	s.Ingester = ingest.New(ingest.Config{
 		Self: self, Catalog: s.FSM, Cluster: c, Store: s.Blobs, Replicator: s.replicator, Peers: peers, Logger: s.log, Refuses: c.LeaderMissing,
 	})
@@ -234,10 +237,10 @@ func (s *Server) newPublicServer() *symhttp.Server {
 	s.must(public.Mount(
 		apiv1.About(public), apiv1.Push(s.Ingester), apiv1.Tokens(registry),
 		apiv1.Packages(s.Packages), apiv1.Downloads(s.Packages, served), apiv1.ZipDownloads(s.Packages, served), apiv1.Modules(s.Packages),
+		apiv1.Statistics(s.counter),
 		apiv1.Releases(s.Releases), apiv1.Acceptances(s.Releases), apiv1.Waivers(s.Releases), apiv1.Dependencies(s.Releases),
 		apiv1.ReleasePins(s.Packages, s.Releases), apiv1.ReleaseScope(s.Packages, s.Releases),
 		apiv1.Find(s.Explainer, child.NewKeyReader(s.runner, s.Blobs, s.log), served),
-		apiv1.Policy(validation.PolicySettings{Catalog: s.FSM, Leader: s.Cluster, Logger: s.log}),
 		apiv1.Retention(retention.Scoped{Service: s.Retention}), apiv1.Upstreams(s.Upstreams),
 	))
 	return public

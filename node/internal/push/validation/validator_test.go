@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -13,13 +12,9 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/node/internal/child"
-	"symkeep/node/nodetest/childtest"
 	"symkeep/node/nodetest/clustertest"
 	"symkeep/raftfsm"
 )
-
-// The test program is also the child process that validates packages.
-func TestMain(m *testing.M) { os.Exit(childtest.Main(m, child.Main)) }
 
 // TestTurns expects that all living members have different turns, and that a member with a full disk has the last one.
 func TestTurns(t *testing.T) {

@@ -1,16 +1,17 @@
-package node
+package lookup_test
 
 import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/partstest"
 )
 
-// This file is the whole model of the rule for shared ids. TestBestFile compares a node with it.
+// This file is the whole model of the rule for shared ids. TestBestFile compares a server with it.
 
 // A build is one file of a module.
 type build struct {
-	content
+	partstest.File
 	module  int
 	quality map[string]int // for each path that it answers; higher is better
 }

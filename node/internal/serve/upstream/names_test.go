@@ -1,11 +1,9 @@
-package node
+package upstream_test
 
 import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"testing"
 
 	"symkeep/internal/api"
@@ -13,38 +11,38 @@ import (
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
 )
 
 // TestNamesOfBinaries pushes binaries without their PDBs before the raise, and counts the requests that upstreams get for these.
 func TestNamesOfBinaries(t *testing.T) {
-	image, err := os.ReadFile("../internal/validate/testdata/windows/app.exe")
+	image, err := os.ReadFile(partstest.RepositoryPath("internal/validate/testdata/windows/app.exe"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
-		n := nodes[0]
+		n := partstest.Start(t)
 		packages := map[string]catalog.PackageID{}
 		for _, file := range [][2]string{
 			{"game", "plugin.dll"}, {"game", "vcruntime120.dll"}, {"game", "coreclr.dll"}, {"game", "UnityPlayer.dll"}, {"game", "steam.dll"},
 			{"game", "shared.dll"}, {"tool", "shared.dll"}, {"game", "copied.dll"}, {"system", "copied.dll"}, {"system", "wldap32.dll"},
 		} {
-			p, _ := n.pushWith(nil, file[0], file[1], content{file[1], image})
+			p, _ := n.PushWith(nil, file[0], file[1], partstest.File{Path: file[1], Bytes: image})
 			packages[file[1]] = p.ID
 		}
-		open, removeOpen := addVendor(t, nodes, symbolStore)
+		open, removeOpen := n.AddVendor(partstest.SymbolStore)
 		defer removeOpen()
-		unity, removeUnity := addVendor(t, nodes, catalog.Upstream{Name: "unity", Protocol: catalog.ProtocolSymSrv, Offers: []string{"unity*"}})
+		unity, removeUnity := n.AddVendor(catalog.Upstream{Name: "unity", Protocol: catalog.ProtocolSymSrv, Offers: []string{"unity*"}})
 		defer removeUnity()
 		age := 0 // a new one for each step, because misses are cached
-		wantSent := func(v *vendor, sent bool, stems ...string) {
+		wantSent := func(v *partstest.Vendor, sent bool, stems ...string) {
 			t.Helper()
 			age++
 			for _, stem := range stems {
 				folder := fmt.Sprintf("/%s.pdb/0123456789ABCDEF0123456789ABCDEF%X", stem, age)
-				n.misses(folder + "/" + stem + ".pdb")
-				if got := v.wasAskedFor(folder); got != sent {
+				n.Misses(folder + "/" + stem + ".pdb")
+				if got := v.WasAskedFor(folder); got != sent {
 					t.Errorf("upstream %s was asked for %s: %t, want %t", v.Name, folder, got, sent)
 				}
 			}
@@ -53,17 +51,17 @@ func TestNamesOfBinaries(t *testing.T) {
 		wantSent(open, true, "vcruntime120", "coreclr", "wldap32", "unknown")
 		wantSent(unity, true, "UnityPlayer")
 
-		if _, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "shared.dll"}}); err != nil {
+		if _, err := n.API.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "shared.dll"}}); err != nil {
 			t.Fatal(err)
 		}
 		wantSent(open, true, "steam")
 		wantSent(open, false, "shared")
 
 		for _, name := range []string{"plugin.dll", "coreclr.dll", "wldap32.dll"} {
-			open.propose(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
+			n.Cluster.Apply(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
 		}
-		open.propose(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
-		if found, err := n.fsm.HasName("plugin.dll"); found || err != nil {
+		n.Cluster.Apply(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
+		if found, err := n.FSM.HasName("plugin.dll"); found || err != nil {
 			t.Fatalf("HasName after the purge = %t, %v", found, err)
 		}
 		wantSent(open, false, "plugin")
@@ -75,12 +73,11 @@ func TestNamesOfBinaries(t *testing.T) {
 func TestPublicNames(t *testing.T) {
 	pdb := symfiletest.PDB{GUID: symid.GUID{1}, Age: 1}.Bytes()
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
-		n := nodes[0]
+		n := partstest.Start(t)
 		for _, stem := range []string{"ntdll", "ntdll-acme", "NvOglv64", "nvoglv64.acme", "winspool", "blocked"} {
-			n.pushWith(nil, "share", stem, content{stem + ".pdb", pdb})
+			n.PushWith(nil, "share", stem, partstest.File{Path: stem + ".pdb", Bytes: pdb})
 		}
-		v, remove := addVendor(t, nodes, catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Never: []string{"blocked"}})
+		v, remove := n.AddVendor(catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolSymSrv, Never: []string{"blocked"}})
 		defer remove()
 		step := 0 // misses are cached, so each step requests other builds
 		wantSent := func(sent bool, names ...string) {
@@ -88,15 +85,15 @@ func TestPublicNames(t *testing.T) {
 			step++
 			for _, name := range names {
 				folder := fmt.Sprintf("/%s/5F3A1B2C%x000", name, step)
-				n.misses(folder + "/" + name)
-				if got := v.wasAskedFor(folder); got != sent {
+				n.Misses(folder + "/" + name)
+				if got := v.WasAskedFor(folder); got != sent {
 					t.Errorf("the upstream was asked for %s: %t, want %t", folder, got, sent)
 				}
 			}
 		}
 		change := func(r api.PublicNamesRequest, want error) {
 			t.Helper()
-			if _, err := n.c.ChangePublicNames(t.Context(), r); !errors.Is(err, want) {
+			if _, err := n.API.ChangePublicNames(t.Context(), r); !errors.Is(err, want) {
 				t.Fatalf("ChangePublicNames(%+v) = %v, want %v", r, err, want)
 			}
 		}
@@ -119,8 +116,8 @@ func TestPublicNames(t *testing.T) {
 // TestUpstreamNeedsPatterns expects that a server which is queried by name cannot be added without saying which names it may see.
 func TestUpstreamNeedsPatterns(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
-		old, remove := addVendor(t, nodes, symbolStore) // as an earlier version allowed
+		n := partstest.Start(t)
+		old, remove := n.AddVendor(partstest.SymbolStore) // as an earlier version allowed
 		defer remove()
 		url := old.URL
 		for _, tt := range []struct {
@@ -138,15 +135,9 @@ func TestUpstreamNeedsPatterns(t *testing.T) {
 			{catalog.Upstream{Name: "unity", Proxy: url}, nil},
 			{old.Upstream, nil},
 		} {
-			if _, err := nodes[0].c.AddUpstream(t.Context(), api.AddUpstreamRequest{Upstream: tt.u, Replace: true}); !errors.Is(err, tt.want) {
+			if _, err := n.API.AddUpstream(t.Context(), api.AddUpstreamRequest{Upstream: tt.u, Replace: true}); !errors.Is(err, tt.want) {
 				t.Errorf("AddUpstream(%+v) = %v, want %v", tt.u, err, tt.want)
 			}
 		}
 	})
-}
-
-func (v *vendor) wasAskedFor(text string) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return slices.ContainsFunc(v.requests, func(path string) bool { return strings.Contains(strings.ToLower(path), strings.ToLower(text)) })
 }

@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/partstest"
 )
 
 // A gameTeam is the part of TestReleaseYears that removes data. It pushes each release from several jobs, ships a library from the
@@ -100,10 +101,10 @@ func (g *gameTeam) push(p *gamePush, product, version string, labels map[string]
 	verdict := catalog.StateGood
 	if p.failed {
 		verdict = catalog.StateFailed
-		files = append(files, pushedBinary{content: content{"truncated", g.library[:1000]}})
+		files = append(files, pushedBinary{File: partstest.File{Path: "truncated", Bytes: g.library[:1000]}})
 	}
 	if p.needs != nil {
-		stripped, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.stripped")
+		stripped, err := os.ReadFile(partstest.RepositoryPath("internal/symfile/elf/testdata/tiny.stripped"))
 		g.check(err)
 		files = append(files, withBuildID("libplugin.so", stripped, p.needs.binary.buildID))
 	}
@@ -136,14 +137,14 @@ func (g *gameTeam) newRelease(*gameRelease) {
 	}
 	r.members = append(r.members, g.push(&gamePush{ownPin: tagged}, "game", r.version, labels))
 	if !tagged { // as `package pin game VERSION` does
-		_, err := g.c.PinRelease(g.t.Context(), api.PinReleaseRequest{Product: "game", Version: r.version})
+		_, err := g.API.PinRelease(g.T.Context(), api.PinReleaseRequest{Product: "game", Version: r.version})
 		g.check(err)
 		for _, p := range r.members {
-			g.check(g.c.Pin(g.t.Context(), p.id, api.DeleteRequest{}))
+			g.check(g.API.Pin(g.T.Context(), p.id, api.DeleteRequest{}))
 			p.ownPin = true
 		}
 	}
-	_, err := g.c.RecordDependencies(g.t.Context(), api.ReleaseRequest{Product: "game", Version: r.version, Shipped: []catalog.File{r.ships.binary.row}})
+	_, err := g.API.RecordDependencies(g.T.Context(), api.ReleaseRequest{Product: "game", Version: r.version, Shipped: []catalog.File{r.ships.binary.row}})
 	g.check(err)
 	g.games = append(g.games, r)
 }
@@ -163,22 +164,22 @@ func (g *gameTeam) unrelatedBuilds(r *gameRelease) {
 func (g *gameTeam) changePolicy(*gameRelease) {
 	g.tagPrefix = []string{"v", "release-", "stable/"}[g.rnd.IntN(3)]
 	rules := append([]string{fmt.Sprint("product=game,codec days=", 1+g.rnd.IntN(14))}, g.rules...)
-	_, err := g.retainer.SetRetention(g.t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "shipped/*", g.tagPrefix + "*"}})
+	_, err := g.Retention.SetRetention(g.T.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "shipped/*", g.tagPrefix + "*"}})
 	g.check(err)
 }
 
-func (g *gameTeam) deleteByFilter(r *gameRelease) { g.cleanUp(r, api.ChangeDelete, g.c.Delete) }
-func (g *gameTeam) purgeByFilter(r *gameRelease)  { g.cleanUp(r, api.ChangePurge, g.c.Purge) }
+func (g *gameTeam) deleteByFilter(r *gameRelease) { g.cleanUp(r, api.ChangeDelete, g.API.Delete) }
+func (g *gameTeam) purgeByFilter(r *gameRelease)  { g.cleanUp(r, api.ChangePurge, g.API.Purge) }
 
 func (g *gameTeam) cleanUp(r *gameRelease, change api.Change, remove func(context.Context, catalog.PackageID, api.DeleteRequest) error) {
 	filters := []api.PackagesQuery{
 		{Product: "game"}, {Product: "codec"}, {Product: "game", Version: "*" + r.version},
 		{State: catalog.StateFailed}, {State: catalog.StateTrashed}, {Labels: map[string]string{catalog.LabelChange: "*"}},
 	}
-	plan, err := g.c.PlanPackages(g.t.Context(), api.PlanRequest{Change: change, Query: filters[g.rnd.IntN(len(filters))]})
+	plan, err := g.API.PlanPackages(g.T.Context(), api.PlanRequest{Change: change, Query: filters[g.rnd.IntN(len(filters))]})
 	g.check(err)
 	for _, id := range plan.Packages {
-		g.check(remove(g.t.Context(), id, api.DeleteRequest{UnlessProtected: true}))
+		g.check(remove(g.T.Context(), id, api.DeleteRequest{UnlessProtected: true}))
 	}
 }
 
@@ -192,14 +193,14 @@ func (g *gameTeam) pickPush(r *gameRelease) *gamePush {
 
 // removeByID expects a refusal if the package is protected. As for a leaked secret, it then unpins the package and tries again.
 func (g *gameTeam) removeByID(r *gameRelease, p *gamePush, remove func(context.Context, catalog.PackageID, api.DeleteRequest) error) {
-	ctx := g.t.Context()
+	ctx := g.T.Context()
 	mustRefuse := g.protected()[p] && !p.removable
 	err := remove(ctx, p.id, api.DeleteRequest{})
 	if mustRefuse != errors.Is(err, catalog.ErrConflict) {
 		g.violate(membersServed, "removing %s by ID returned %v, and it is protected: %t", p.id, err, mustRefuse)
 	}
 	if err != nil {
-		g.check(g.c.Unpin(ctx, p.id, api.DeleteRequest{}))
+		g.check(g.API.Unpin(ctx, p.id, api.DeleteRequest{}))
 		g.check(remove(ctx, p.id, api.DeleteRequest{}))
 	}
 	p.ownPin, p.removable = false, true
@@ -208,13 +209,13 @@ func (g *gameTeam) removeByID(r *gameRelease, p *gamePush, remove func(context.C
 
 func (g *gameTeam) deleteByID(r *gameRelease) {
 	p := g.pickPush(r)
-	g.removeByID(r, p, g.c.Delete)
+	g.removeByID(r, p, g.API.Delete)
 	p.deletedWeek = g.week
 }
 
 func (g *gameTeam) purgeByID(r *gameRelease) {
 	p := g.pickPush(r)
-	g.removeByID(r, p, g.c.Purge)
+	g.removeByID(r, p, g.API.Purge)
 	p.purged = true
 }
 
@@ -225,7 +226,7 @@ func (r *gameRelease) remove(p *gamePush) {
 // unpin unpins some or all packages of a release.
 func (g *gameTeam) unpin(r *gameRelease) {
 	for _, p := range slices.Clone(r.members[g.rnd.IntN(len(r.members)):]) {
-		g.check(g.c.Unpin(g.t.Context(), p.id, api.DeleteRequest{UnlessProtected: true}))
+		g.check(g.API.Unpin(g.T.Context(), p.id, api.DeleteRequest{UnlessProtected: true}))
 		p.ownPin = false
 		r.remove(p)
 	}
@@ -235,7 +236,7 @@ func (g *gameTeam) withdraw(r *gameRelease) {
 	if r.ships == nil {
 		return
 	}
-	_, err := g.c.WithdrawDependencies(g.t.Context(), api.DependenciesRequest{Product: "game", Version: r.version, Files: []string{"libcodec.so"}})
+	_, err := g.API.WithdrawDependencies(g.T.Context(), api.DependenciesRequest{Product: "game", Version: r.version, Files: []string{"libcodec.so"}})
 	g.check(err)
 	r.ships = nil
 }
@@ -247,7 +248,7 @@ func (g *gameTeam) restoreDeleted() {
 		if !protected[p] || p.deletedWeek == 0 || g.week < p.deletedWeek+3 {
 			continue
 		}
-		if err := g.c.Undelete(g.t.Context(), p.id); err != nil {
+		if err := g.API.Undelete(g.T.Context(), p.id); err != nil {
 			g.violate(trashKept, "restoring %s returned %v", p.id, err)
 		}
 		p.deletedWeek, p.ownPin, p.removable = 0, true, false
@@ -260,22 +261,21 @@ func (g *gameTeam) verify() {
 	for _, p := range g.pushes {
 		switch {
 		case !protected[p]:
-			_, err := g.fsm.FileWith(p.id, p.binary.row.SHA256)
+			_, err := g.FSM.FileWith(p.id, p.binary.row.SHA256)
 			if err == nil && g.week > p.protectedWeek+expiryWeeks {
 				g.violate(othersExpire, "%s from week %d still has its files", p.id, p.protectedWeek)
 			}
 		case p.deletedWeek > 0:
 			wantAlarm = true
 		case p.failed:
-			if status, body := g.get(fmt.Sprintf("/api/v1/packages/%s/files/0", p.id)); !bytes.Equal(body, p.binary.bytes) {
+			if status, body := g.Get(fmt.Sprintf("/api/v1/packages/%s/files/0", p.id)); !bytes.Equal(body, p.binary.Bytes) {
 				g.violate(failedKept, "the download from %s has status %d", p.id, status)
 			}
 		default:
 			g.wantServed(membersServed, string(p.id), []pushedBinary{p.binary})
 		}
 	}
-	alarms := g.alarms.Current()
-	if slices.ContainsFunc(alarms, func(a catalog.Alarm) bool { return a.Code == "release-files-deleted" }) != wantAlarm {
-		g.violate(trashKept, "the alarms are %v, and a protected package is deleted: %t", alarms, wantAlarm)
+	if hasAlarm := g.HasAlarm(catalog.AlarmReleaseDeleted); hasAlarm != wantAlarm {
+		g.violate(trashKept, "the alarm is raised: %t, and a protected package is deleted: %t", hasAlarm, wantAlarm)
 	}
 }

@@ -1,9 +1,8 @@
-package node
+package packages_test
 
 import (
 	"crypto/sha1"
 	"errors"
-	"strings"
 	"testing"
 
 	"symkeep/internal/api"
@@ -11,6 +10,30 @@ import (
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
+
+// TestPinsBeforeTheRaise expects that the API protects a release, and the packages of every tag, from deletion by ID.
+func TestPinsBeforeTheRaise(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		s, ctx := startSimulation(t, 1, raftfsm.PreviousFeature), t.Context()
+		wantConflict := func(what string, err error) {
+			t.Helper()
+			if !errors.Is(err, catalog.ErrConflict) {
+				t.Errorf("%s: %v, want a conflict", what, err)
+			}
+		}
+		member, _ := s.pushBinaries("shop", "1.0", nil, "shop")
+		proposed, _ := s.pushBinaries("shop", "1.0", map[string]string{catalog.LabelChange: "7"}, "trial")
+		_, err := s.API.PinRelease(ctx, api.PinReleaseRequest{Product: "shop", Version: "1.0"})
+		s.check(err)
+		wantConflict("deleting a member", s.API.Delete(ctx, member, api.DeleteRequest{}))
+		s.check(s.API.Delete(ctx, proposed, api.DeleteRequest{}))
+
+		tagged, _ := s.pushBinaries("shop", "2.0", map[string]string{catalog.LabelTag: "2.0"}, "shop")
+		wantConflict("deleting a tagged package", s.API.Delete(ctx, tagged, api.DeleteRequest{}))
+		s.check(s.API.Unpin(ctx, tagged, api.DeleteRequest{}))
+		s.check(s.API.Delete(ctx, tagged, api.DeleteRequest{}))
+	})
+}
 
 // pushTwoCheckouts pushes a tagged build, and a later one of the same program whose commit is only read from Git.
 func pushTwoCheckouts(s *releaseSimulation, version string) (tagged, later catalog.PackageID) {
@@ -30,7 +53,7 @@ func TestPinCommit(t *testing.T) {
 		s.pushBinaries("shop", "1.0", nil, "tool")
 		s.pushBinaries("shop", "2.0", nil, "tool")
 		pin := func(version, commit string) (api.PinCommitResponse, error) {
-			return s.c.PinCommit(t.Context(), api.PinCommitRequest{Product: "shop", Version: version, Commit: commit})
+			return s.API.PinCommit(t.Context(), api.PinCommitRequest{Product: "shop", Version: version, Commit: commit})
 		}
 		for _, tt := range []struct {
 			version, commit string
@@ -44,22 +67,5 @@ func TestPinCommit(t *testing.T) {
 		if counted := s.status("1.0", nil).Packages; err != nil || len(added.Packages) != 1 || len(counted) != 2 || counted[0].ID != later {
 			t.Errorf("added %v, %v, and %d packages count, want the tagged one and %s", added, err, len(counted), later)
 		}
-	})
-}
-
-func TestMetricCountsRedBuilds(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		s := startSimulation(t, 1, raftfsm.MaxFeature)
-		wantMetric := func(want string) {
-			t.Helper()
-			if _, metrics := s.get("/metrics"); !strings.Contains(string(metrics), "\nsymkeep_builds_need_action "+want+"\n") {
-				t.Errorf("the metric is not %s", want)
-			}
-		}
-		truncated := withBuildID("shop", s.library[:len(s.library)-200], sha1.Sum(nil))
-		s.pushFiles("shop", "1", nil, catalog.StateFailed, []pushedBinary{truncated})
-		wantMetric("1")
-		s.pushBinaries("shop", "2", nil, "shop")
-		wantMetric("0")
 	})
 }

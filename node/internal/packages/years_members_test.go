@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"crypto/sha1"
@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
 )
 
@@ -59,7 +60,7 @@ type deskBuild struct {
 var deskJobs = []string{"desk", "helper"}
 
 func newDeskTeam(s *releaseSimulation, seed uint64) *deskTeam {
-	stripped, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.stripped")
+	stripped, err := os.ReadFile(partstest.RepositoryPath("internal/symfile/elf/testdata/tiny.stripped"))
 	s.check(err)
 	return &deskTeam{releaseSimulation: s, rnd: rand.New(rand.NewPCG(seed, 18)), stripped: stripped}
 }
@@ -138,7 +139,7 @@ func deskRequest(version string, shipped []pushedBinary) api.ReleaseRequest {
 }
 
 func (d *deskTeam) recordShipped(r *deskRelease) {
-	_, err := d.c.RecordDependencies(d.t.Context(), deskRequest(r.version, r.shipped()))
+	_, err := d.API.RecordDependencies(d.T.Context(), deskRequest(r.version, r.shipped()))
 	d.check(err)
 }
 
@@ -160,7 +161,7 @@ func (d *deskTeam) buildMain(r *deskRelease) {
 		return
 	}
 	before := d.countDependencies(r)
-	_, err := d.c.RecordDependencies(d.t.Context(), deskRequest(r.version, shipped))
+	_, err := d.API.RecordDependencies(d.T.Context(), deskRequest(r.version, shipped))
 	d.check(err)
 	if now := d.countDependencies(r); now != before && !r.inferred {
 		d.violate(othersAddNothing, "desk %s has %d dependencies instead of %d", r.version, now, before)
@@ -168,7 +169,7 @@ func (d *deskTeam) buildMain(r *deskRelease) {
 }
 
 func (d *deskTeam) countDependencies(r *deskRelease) int {
-	listed, err := d.c.Dependencies(d.t.Context(), api.DependenciesRequest{Product: "desk", Version: r.version})
+	listed, err := d.API.Dependencies(d.T.Context(), api.DependenciesRequest{Product: "desk", Version: r.version})
 	d.check(err)
 	return len(listed.Dependencies)
 }
@@ -184,24 +185,24 @@ func (d *deskTeam) maintain(r *deskRelease) {
 		request := api.AcceptRequest{Product: "desk", Version: r.version}
 		request.AddGaps(d.statusOf(r, nil).Gaps)
 		if len(request.Gaps) > 0 {
-			_, err := d.c.AcceptGaps(d.t.Context(), request)
+			_, err := d.API.AcceptGaps(d.T.Context(), request)
 			d.check(err)
 		}
 		job.state = jobWaived
 	case job.state == jobGood && name == "helper" && !job.restored:
-		if err := d.c.Delete(d.t.Context(), job.id, api.DeleteRequest{By: "test"}); !errors.Is(err, catalog.ErrConflict) {
+		if err := d.API.Delete(d.T.Context(), job.id, api.DeleteRequest{By: "test"}); !errors.Is(err, catalog.ErrConflict) {
 			d.violate(membersServed, "deleting %s by ID returned %v", job.id, err)
 		}
-		d.commitAll(raftfsm.DeletePackage{Package: job.id, By: "test"}) // as a node of the previous release does
+		d.Cluster.Apply(raftfsm.DeletePackage{Package: job.id, By: "test"}) // as a node of the previous release does
 		job.state = jobDeleted
 		d.verify()
-		d.check(d.c.Undelete(d.t.Context(), job.id))
+		d.check(d.API.Undelete(d.T.Context(), job.id))
 		job.state, job.restored = jobGood, true
 	}
 }
 
 func (d *deskTeam) statusOf(r *deskRelease, shipped []pushedBinary) api.Release {
-	status, err := d.c.CheckRelease(d.t.Context(), deskRequest(r.version, shipped))
+	status, err := d.API.CheckRelease(d.T.Context(), deskRequest(r.version, shipped))
 	d.check(err)
 	return status
 }
@@ -235,7 +236,7 @@ func (d *deskTeam) verifyRelease(r *deskRelease) {
 // verifyOthers expects that nothing protects the other builds, and that they are gone once the manual's rule for main has run out.
 func (d *deskTeam) verifyOthers() {
 	d.others = slices.DeleteFunc(d.others, func(b deskBuild) bool {
-		p, err := d.c.PackageDetails(d.t.Context(), b.id)
+		p, err := d.API.PackageDetails(d.T.Context(), b.id)
 		if errors.Is(err, catalog.ErrNotFound) {
 			return true
 		}

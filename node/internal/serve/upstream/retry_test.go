@@ -1,4 +1,4 @@
-package node
+package upstream_test
 
 import (
 	"net/http"
@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/partstest"
 )
 
 // TestUpstreamRetry serves a file although the first request for it fails, and doesn't try a third time.
 func TestUpstreamRetry(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
-		v, remove := addVendor(t, nodes, symbolStore)
+		n := partstest.Start(t)
+		v, remove := n.AddVendor(partstest.SymbolStore)
 		defer remove()
 		for no, fail := range []func(w http.ResponseWriter, file []byte){
 			func(w http.ResponseWriter, _ []byte) { w.WriteHeader(http.StatusServiceUnavailable) },
@@ -26,22 +27,22 @@ func TestUpstreamRetry(t *testing.T) {
 				w.Write(file[:len(file)/2])
 			},
 		} {
-			f := breakpad(uint64(no), 100)
+			f := partstest.Breakpad(uint64(no), 100)
 			var requests atomic.Int32
-			v.handle(f.lookup(), func(w http.ResponseWriter, _ *http.Request) {
+			v.Handle(f.Lookup(), func(w http.ResponseWriter, _ *http.Request) {
 				if requests.Add(1) == 1 {
-					fail(w, f.bytes)
+					fail(w, f.Bytes)
 					return
 				}
-				w.Write(f.bytes)
+				w.Write(f.Bytes)
 			})
-			if status, _ := nodes[0].get(f.lookup()); status != http.StatusOK {
+			if status, _ := n.Get(f.Lookup()); status != http.StatusOK {
 				t.Errorf("GET after failure %d = %d, want 200", no, status)
 			}
 		}
-		broken := breakpad(9, 100).lookup()
-		v.handle(broken, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-		nodes[0].misses(broken)
-		v.wantRequests(broken, 2)
+		broken := partstest.Breakpad(9, 100).Lookup()
+		v.Handle(broken, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+		n.Misses(broken)
+		v.WantRequests(broken, 2)
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package lookup_test
 
 import (
 	"encoding/json"
@@ -8,21 +8,22 @@ import (
 	"testing"
 
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/partstest"
 )
 
 // TestMetadata asks as `debuginfod-find metadata` does, by HTTP.
 func TestMetadata(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n := startCluster(t, 1)[0]
-		var files []content
+		n := partstest.Start(t)
+		var files []partstest.File
 		for path, name := range map[string]string{"out/pkg.deb/usr/lib/Tiny.so.1": "tiny.stripped", "usr/lib/debug/tiny.so.debug": "tiny.debug"} {
-			b, err := os.ReadFile("../internal/symfile/elf/testdata/" + name)
+			b, err := os.ReadFile(partstest.RepositoryPath("internal/symfile/elf/testdata/" + name))
 			if err != nil {
 				t.Fatal(err)
 			}
-			files = append(files, content{path, b})
+			files = append(files, partstest.File{Path: path, Bytes: b})
 		}
-		n.push("libraries", files...)
+		n.Push("libraries", files...)
 		const image, debug = "executable /usr/lib/Tiny.so.1 of /out/pkg.deb", "debuginfo /usr/lib/debug/tiny.so.debug of "
 		id := ""
 		for query, want := range map[string]string{
@@ -42,7 +43,7 @@ func TestMetadata(t *testing.T) {
 			"key=glob&value=*.debug":                        debug,
 			"key=glob&value=%5B!a%5D*.debug":                debug,
 		} {
-			status, body := n.get("/metadata?" + query)
+			status, body := n.Get("/metadata?" + query)
 			var m struct {
 				Results  []struct{ Type, BuildID, File, Archive string }
 				Complete bool
@@ -58,10 +59,10 @@ func TestMetadata(t *testing.T) {
 				t.Errorf("%s = %d, %s, want %q", query, status, body, want)
 			}
 		}
-		if status, body := n.get("/metadata?key=buildid&value=" + id); status != 200 || !strings.Contains(string(body), "executable") || !strings.Contains(string(body), "debuginfo") {
+		if status, body := n.Get("/metadata?key=buildid&value=" + id); status != 200 || !strings.Contains(string(body), "executable") || !strings.Contains(string(body), "debuginfo") {
 			t.Errorf("metadata of build id %s = %d, %s, want both halves", id, status, body)
 		}
-		resp, err := http.Get(n.c.Base() + "/buildid/" + id + "/executable")
+		resp, err := http.Get(n.API.Base() + "/buildid/" + id + "/executable")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +71,7 @@ func TestMetadata(t *testing.T) {
 			t.Errorf("headers of the executable = %v, want its path inside /out/pkg.deb", h)
 		}
 		for _, query := range []string{"key=file&value=/", "key=file", "key=glob&value=%5B", "key=buildid&value=xyz", "value=/usr"} {
-			if status, body := n.get("/metadata?" + query); status != 404 || len(body) > 0 {
+			if status, body := n.Get("/metadata?" + query); status != 404 || len(body) > 0 {
 				t.Errorf("%s = %d, %q, want an empty 404", query, status, body)
 			}
 		}

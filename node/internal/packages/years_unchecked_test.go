@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"crypto/sha1"
@@ -41,7 +41,7 @@ type studioBuild struct {
 func simulateStudio(t *testing.T, seed uint64, weeks int) map[string]string {
 	s := startSimulation(t, seed, raftfsm.MaxFeature)
 	s.rnd = rand.New(rand.NewPCG(seed, 21))
-	_, err := s.retainer.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{"days=7"}})
+	_, err := s.Retention.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{"days=7"}})
 	s.check(err)
 	studio := &studioTeam{releaseSimulation: s, shipped: map[string][]pushedBinary{}}
 	_, studio.shipped[importsServed] = s.pushBinaries("studio", "0.9", map[string]string{catalog.LabelTransactionHash: "1"}, "client")
@@ -83,7 +83,7 @@ func (k *studioTeam) newLibrary(name string) pushedBinary {
 func (k *studioTeam) gate(b studioBuild, library pushedBinary) {
 	q := releaseRequest(k.version, append(slices.Clone(b.files), library))
 	q.Product, q.Commit, q.Previous = "studio", b.commit, api.NoPrevious
-	_, err := k.c.RecordDependencies(k.t.Context(), q)
+	_, err := k.API.RecordDependencies(k.T.Context(), q)
 	k.check(err)
 }
 
@@ -116,7 +116,7 @@ func (k *studioTeam) release() {
 		checks[i]()
 	}
 	if k.rnd.IntN(3) == 0 {
-		k.check(k.c.Purge(k.t.Context(), server.id, api.DeleteRequest{Reason: "cleanup"}))
+		k.check(k.API.Purge(k.T.Context(), server.id, api.DeleteRequest{Reason: "cleanup"}))
 	}
 
 	released := k.buildAndPin()
@@ -142,10 +142,10 @@ func (k *studioTeam) buildAndPin() studioBuild {
 	k.ship(taggedServed, client.files[0], server.files[0])
 	switch way {
 	case byID:
-		k.check(k.c.Pin(k.t.Context(), client.id, api.DeleteRequest{}))
-		k.check(k.c.Pin(k.t.Context(), server.id, api.DeleteRequest{}))
+		k.check(k.API.Pin(k.T.Context(), client.id, api.DeleteRequest{}))
+		k.check(k.API.Pin(k.T.Context(), server.id, api.DeleteRequest{}))
 	case byVersion:
-		_, err := k.c.PinRelease(k.t.Context(), api.PinReleaseRequest{Product: "studio", Version: k.version})
+		_, err := k.API.PinRelease(k.T.Context(), api.PinReleaseRequest{Product: "studio", Version: k.version})
 		k.check(err)
 	}
 	return client

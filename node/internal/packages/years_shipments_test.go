@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"crypto/sha1"
@@ -90,9 +90,9 @@ func (k *shippingTeam) newMotor() pushedBinary {
 func (k *shippingTeam) gate(version, jobCommit string, files ...pushedBinary) bool {
 	q := releaseRequest(version, files)
 	q.Product, q.Commit, q.Previous = k.product, jobCommit, api.NoPrevious
-	_, err := k.c.RecordDependencies(k.t.Context(), q)
+	_, err := k.API.RecordDependencies(k.T.Context(), q)
 	k.check(err)
-	status, err := k.c.CheckRelease(k.t.Context(), q)
+	status, err := k.API.CheckRelease(k.T.Context(), q)
 	k.check(err)
 	return status.Complete
 }
@@ -175,7 +175,7 @@ func (k *shippingTeam) verify() {
 		if !s.lacks {
 			continue
 		}
-		status, err := k.c.CheckRelease(k.t.Context(), api.ReleaseRequest{Product: k.product, Version: s.version})
+		status, err := k.API.CheckRelease(k.T.Context(), api.ReleaseRequest{Product: k.product, Version: s.version})
 		k.check(err)
 		if status.Complete {
 			k.violate(gapsStay, "%s %s is complete without the symbols of its driver", k.product, s.version)
@@ -190,9 +190,9 @@ func (k *shippingTeam) verify() {
 func (s *releaseSimulation) wantExpired(libraries []datedBinary) {
 	const weeksKept = 3
 	for _, library := range libraries {
-		status, _ := s.get(fmt.Sprintf("/buildid/%x/debuginfo", library.buildID))
+		status, _ := s.Get(fmt.Sprintf("/buildid/%x/debuginfo", library.buildID))
 		if status == http.StatusOK && s.week-library.week > weeksKept {
-			s.violate(unshippedExpire, "%s from week %d is still served", library.path, library.week)
+			s.violate(unshippedExpire, "%s from week %d is still served", library.Path, library.week)
 		}
 	}
 }

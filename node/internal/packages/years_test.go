@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"bytes"
@@ -16,13 +16,12 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
 )
 
@@ -82,7 +81,7 @@ func TestReleaseYears(t *testing.T) {
 
 // manualRules returns the rules of the retention guide's last example, which deletes the most.
 func manualRules(t *testing.T) []string {
-	page, err := os.ReadFile("../docs/retention.md")
+	page, err := os.ReadFile(partstest.RepositoryPath("docs/retention.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +98,7 @@ func manualRules(t *testing.T) []string {
 
 // A releaseSimulation records what the teams have done, independently of the catalog.
 type releaseSimulation struct {
-	*testNode
+	*partstest.Server
 	rnd     *rand.Rand
 	week    int
 	library []byte                   // the template of all binaries
@@ -129,24 +128,21 @@ type shippedRelease struct {
 }
 
 type pushedBinary struct {
-	content
+	partstest.File
 	buildID [sha1.Size]byte
 	row     catalog.File
 }
 
 func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
-	n := newTestNode(t, "n1")
-	n.cfg.firstLevel = level
-	n.start()
-	awaitHealthy(t, n)
-	library, err := os.ReadFile("../internal/symfile/elf/testdata/tiny.so")
+	n := partstest.StartAt(t, level)
+	library, err := os.ReadFile(partstest.RepositoryPath("internal/symfile/elf/testdata/tiny.so"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &releaseSimulation{testNode: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
+	s := &releaseSimulation{Server: n, rnd: rand.New(rand.NewPCG(seed, 15)), library: library,
 		tokens: map[string]catalog.Token{}, violations: map[string]string{}}
 	for _, product := range []string{"engine", "shop", "codec", "game", "desk", "kiosk", "till", "motor", "studio", "arcade", catalog.SystemProduct} {
-		_, s.tokens[product] = n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
+		_, s.tokens[product] = n.AddToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: []string{product}})
 	}
 	return s
 }
@@ -154,7 +150,7 @@ func startSimulation(t *testing.T, seed uint64, level int) *releaseSimulation {
 // simulateReleases returns the violated guarantees.
 func simulateReleases(t *testing.T, seed uint64, weeks int, rules []string) map[string]string {
 	s := startSimulation(t, seed, raftfsm.MaxFeature)
-	_, err := s.retainer.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "shipped/*", "v*"}})
+	_, err := s.Retention.SetRetention(t.Context(), api.RetentionRequest{Rules: &rules, PinTags: &[]string{"shop/*", "desk/*", "shipped/*", "v*"}})
 	s.check(err)
 
 	game := &gameTeam{releaseSimulation: s, rnd: rand.New(rand.NewPCG(seed, 17)), rules: rules, tagPrefix: "v"}
@@ -188,7 +184,7 @@ func simulateReleases(t *testing.T, seed uint64, weeks int, rules []string) map[
 		}
 	}
 
-	counts := s.fsm.Counts().Packages
+	counts := s.FSM.Counts().Packages
 	t.Logf("%d releases in %d weeks; packages: %v", len(s.releases), weeks, counts)
 	if counts[catalog.StateTrashed]+counts[catalog.StatePurged] == 0 {
 		t.Error("retention deleted nothing")
@@ -254,7 +250,7 @@ func (s *releaseSimulation) release(b *releaseBranch, binaries []string) *shippe
 	r.files = append(r.files, s.engine)
 	s.releases = append(s.releases, r)
 
-	_, err := s.c.RecordDependencies(s.t.Context(), releaseRequest(r.version, r.files))
+	_, err := s.API.RecordDependencies(s.T.Context(), releaseRequest(r.version, r.files))
 	s.check(err)
 	status := s.status(r.version, r.files)
 	r.complete = status.Complete
@@ -272,7 +268,7 @@ func (s *releaseSimulation) acceptAll(r *shippedRelease) {
 	}
 	request := api.AcceptRequest{Product: "shop", Version: r.version, Reason: "partial hotfix"}
 	request.AddGaps(s.status(r.version, r.files).Gaps)
-	_, err := s.c.AcceptGaps(s.t.Context(), request)
+	_, err := s.API.AcceptGaps(s.T.Context(), request)
 	s.check(err)
 	r.complete = true
 }
@@ -280,19 +276,11 @@ func (s *releaseSimulation) acceptAll(r *shippedRelease) {
 func (s *releaseSimulation) passWeek() {
 	for _, r := range s.releases {
 		if r.pinWeek == s.week {
-			s.check(s.c.Pin(s.t.Context(), r.id, api.DeleteRequest{By: "test", Reason: "tagged after the build"}))
+			s.check(s.API.Pin(s.T.Context(), r.id, api.DeleteRequest{By: "test", Reason: "tagged after the build"}))
 		}
 	}
-	var ticks errgroup.Group // Raft writes concurrent commands in batches, which is much faster
-	ticks.SetLimit(64)
-	for range (7 * 24 * time.Hour).Milliseconds() / raftfsm.MaxTick {
-		ticks.Go(func() error {
-			_, err := s.leader.Propose(s.t.Context(), raftfsm.Tick{Millis: raftfsm.MaxTick, At: time.Now()})
-			return err
-		})
-	}
-	s.check(ticks.Wait())
-	_, err := s.retainer.ApplyRetention(s.t.Context())
+	s.Cluster.Pass(7 * 24 * time.Hour)
+	_, err := s.Retention.ApplyRetention(s.T.Context())
 	s.check(err)
 	time.Sleep(15 * time.Second) // the leader empties the trash
 }
@@ -310,9 +298,9 @@ func (s *releaseSimulation) verify() {
 
 func (s *releaseSimulation) wantServed(guarantee, version string, files []pushedBinary) {
 	for _, f := range files {
-		status, body := s.get(fmt.Sprintf("/buildid/%x/debuginfo", f.buildID))
-		if status != http.StatusOK || !bytes.Equal(body, f.bytes) {
-			s.violate(guarantee, "the download of %s from %s has status %d", f.path, version, status)
+		status, body := s.Get(fmt.Sprintf("/buildid/%x/debuginfo", f.buildID))
+		if status != http.StatusOK || !bytes.Equal(body, f.Bytes) {
+			s.violate(guarantee, "the download of %s from %s has status %d", f.Path, version, status)
 		}
 	}
 }
@@ -328,30 +316,30 @@ func (s *releaseSimulation) pushBinaries(product, version string, labels map[str
 
 func withBuildID(name string, template []byte, id [sha1.Size]byte) pushedBinary {
 	templateID, _ := hex.DecodeString("73a9d786065a824045e602818939a32deb15d8a7")
-	return pushedBinary{content: content{name, bytes.ReplaceAll(template, templateID, id[:])}, buildID: id}
+	return pushedBinary{File: partstest.File{Path: name, Bytes: bytes.ReplaceAll(template, templateID, id[:])}, buildID: id}
 }
 
 // pushFiles pushes binaries, and sets their rows.
 func (s *releaseSimulation) pushFiles(product, version string, labels map[string]string, verdict catalog.State, binaries []pushedBinary) catalog.PackageID {
-	var files []content
+	var files []partstest.File
 	var entries []api.FileEntry
 	for _, b := range binaries {
-		files = append(files, b.content)
-		entries = append(entries, b.entry())
+		files = append(files, b.File)
+		entries = append(entries, b.Entry())
 	}
 	time.Sleep(time.Millisecond) // package IDs sort by time
-	ctx := access.WithCaller(s.t.Context(), access.Caller{Token: s.tokens[product], Origin: s.origin})
+	ctx := access.WithCaller(s.T.Context(), access.Caller{Token: s.tokens[product], Origin: s.origin})
 	key := fmt.Sprint(time.Now().UnixNano())
 	policy := &catalog.Policy{Allow: []string{"GEN-NOLINES"}} // some teams push a binary before its debug file
-	opened, err := s.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels), Policy: policy, CommitTags: s.tags})
+	opened, err := s.Ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: key, Product: product, Version: version, Labels: maps.Clone(labels), Policy: policy, CommitTags: s.tags})
 	s.check(err)
-	_, err = s.ingester.AddFiles(ctx, opened.Package, api.AddFilesRequest{Files: entries})
+	_, err = s.Ingester.AddFiles(ctx, opened.Package, api.AddFilesRequest{Files: entries})
 	s.check(err)
-	s.commit(opened.Package, files...)
-	if st := s.await(opened.Package); st.State != verdict || !st.Visible {
-		s.t.Fatalf("%s %s is %s, visible: %t, want %s", product, version, st.State, st.Visible, verdict)
+	s.Commit(opened.Package, files...)
+	if st := s.Await(opened.Package); st.State != verdict || !st.Visible {
+		s.T.Fatalf("%s %s is %s, visible: %t, want %s", product, version, st.State, st.Visible, verdict)
 	}
-	rows, err := s.fsm.Files(opened.Package, -1, len(binaries))
+	rows, err := s.FSM.Files(opened.Package, -1, len(binaries))
 	s.check(err)
 	for i := range binaries {
 		binaries[i].row = rows[i]
@@ -360,7 +348,7 @@ func (s *releaseSimulation) pushFiles(product, version string, labels map[string
 }
 
 func (s *releaseSimulation) status(version string, shipped []pushedBinary) api.Release {
-	status, err := s.c.CheckRelease(s.t.Context(), releaseRequest(version, shipped))
+	status, err := s.API.CheckRelease(s.T.Context(), releaseRequest(version, shipped))
 	s.check(err)
 	return status
 }
@@ -380,8 +368,8 @@ func (s *releaseSimulation) violate(guarantee, format string, args ...any) {
 }
 
 func (s *releaseSimulation) check(err error) {
-	s.t.Helper()
+	s.T.Helper()
 	if err != nil {
-		s.t.Fatalf("week %d: %v", s.week, err)
+		s.T.Fatalf("week %d: %v", s.week, err)
 	}
 }

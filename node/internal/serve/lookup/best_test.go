@@ -1,4 +1,4 @@
-package node
+package lookup_test
 
 import (
 	"bytes"
@@ -12,16 +12,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/api/upload"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
@@ -30,12 +29,12 @@ import (
 func elfBuilds(t *testing.T, module int) []*build {
 	old, _ := hex.DecodeString("73a9d786065a824045e602818939a32deb15d8a7")
 	id := append([]byte{byte(module)}, old[1:]...)
-	read := func(name, as string) content {
-		b, err := os.ReadFile("../internal/symfile/elf/testdata/" + name)
+	read := func(name, as string) partstest.File {
+		b, err := os.ReadFile(partstest.RepositoryPath("internal/symfile/elf/testdata/" + name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return content{as, bytes.ReplaceAll(b, old, id)}
+		return partstest.File{Path: as, Bytes: bytes.ReplaceAll(b, old, id)}
 	}
 	image, debug := fmt.Sprintf("/buildid/%x/executable", id), fmt.Sprintf("/buildid/%x/debuginfo", id)
 	return []*build{
@@ -53,41 +52,17 @@ func pdbBuilds(module int) []*build {
 	other.Types++
 	path := "/" + symid.PDBKey("lib.pdb", symid.DebugID{GUID: public.GUID, Age: 1}).Paths()[0]
 	return []*build{
-		{content{"lib.pdb", public.Bytes()}, module, map[string]int{path: 1}},
-		{content{"lib.pdb", private.Bytes()}, module, map[string]int{path: 2}},
-		{content{"lib.pdb", other.Bytes()}, module, map[string]int{path: 2}},
+		{partstest.File{Path: "lib.pdb", Bytes: public.Bytes()}, module, map[string]int{path: 1}},
+		{partstest.File{Path: "lib.pdb", Bytes: private.Bytes()}, module, map[string]int{path: 2}},
+		{partstest.File{Path: "lib.pdb", Bytes: other.Bytes()}, module, map[string]int{path: 2}},
 	}
-}
-
-// pushWith pushes a file with a token for some products. It returns the package, and the findings about the file.
-func (n *testNode) pushWith(limit catalog.Limit, product, version string, f content) (catalog.Package, string) {
-	n.t.Helper()
-	time.Sleep(time.Millisecond) // so that ids are in the order of the pushes
-	_, token := n.addToken(access.API, catalog.Grant{Role: catalog.RolePusher, Products: limit})
-	ctx := access.WithCaller(n.t.Context(), access.Caller{Token: token})
-	r, err := n.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: product + version, Product: product, Version: version})
-	if err == nil {
-		packed := gzipOf(f.bytes)
-		_, err = n.ingester.AddArchive(ctx, upload.Archive{Package: r.Package, Name: f.path + ".gz", Size: int64(packed.Len())}, packed)
-	}
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	n.commit(r.Package, f)
-	n.await(r.Package)
-	p, packageErr := n.fsm.Package(r.Package)
-	file, fileErr := n.fsm.File(r.Package, 0)
-	if err := errors.Join(packageErr, fileErr); err != nil {
-		n.t.Fatal(err)
-	}
-	return p, fmt.Sprint(file.Findings)
 }
 
 var bestReaders = []catalog.Limit{nil, {"a"}, {"b"}, {"c"}, {"a", "b"}, {"b", "c"}}
 
 // A bestRun makes the same changes to a node and to the model.
 type bestRun struct {
-	*testNode
+	*partstest.Server
 	bestModel
 	rnd      *rand.Rand
 	builds   []*build
@@ -108,15 +83,15 @@ func TestBestFile(t *testing.T) {
 	for seed := range uint64(fulltest.Rounds(1, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			memnet.Simulate(t, func(t *testing.T) {
-				r := &bestRun{testNode: startClusterWithoutLines(t, 1)[0], rnd: rand.New(rand.NewPCG(seed, 14)), builds: slices.Concat(elfBuilds(t, 0), elfBuilds(t, 1), pdbBuilds(2))}
+				r := &bestRun{Server: partstest.StartWithoutLines(t), rnd: rand.New(rand.NewPCG(seed, 14)), builds: slices.Concat(elfBuilds(t, 0), elfBuilds(t, 1), pdbBuilds(2))}
 				r.order, r.upstream, r.own = map[int][]string{}, map[string]*build{}, map[string]*build{}
 				for _, limit := range bestReaders {
-					secret, _ := r.addToken(access.Debugger, catalog.Grant{Role: catalog.RoleReader, Products: limit})
+					secret, _ := r.AddToken(access.Debugger, catalog.Grant{Role: catalog.RoleReader, Products: limit})
 					r.secrets = append(r.secrets, secret)
 				}
 				defer r.addUpstream(catalog.Upstream{Name: "vendor", Protocol: catalog.ProtocolDebuginfod}, r.builds[2], r.upstream)()
 				defer r.addUpstream(catalog.Upstream{Name: "former", Protocol: catalog.ProtocolDebuginfod, Own: true}, r.builds[5], r.own)()
-				r.pushWith(catalog.Limit{"first"}, "first", "1", breakpad(1, 100)) // the catalog records owners from the first limited push on
+				r.PushWith(catalog.Limit{"first"}, "first", "1", partstest.Breakpad(1, 100)) // the catalog records owners from the first limited push on
 				answers := r.compare()
 				for step := range 45 {
 					answers = r.step(step, answers)
@@ -127,9 +102,9 @@ func TestBestFile(t *testing.T) {
 }
 
 func (r *bestRun) addUpstream(u catalog.Upstream, b *build, offers map[string]*build) (remove func()) {
-	v, remove := addVendor(r.t, []*testNode{r.testNode}, u)
+	v, remove := r.AddVendor(u)
 	for path := range b.quality {
-		v.offer(path, b.bytes)
+		v.Offer(path, b.Bytes)
 		offers[path] = b
 	}
 	return remove
@@ -145,15 +120,15 @@ func (r *bestRun) step(step int, before map[bestRequest]*build) map[bestRequest]
 		return r.compare()
 	}
 	p := r.packages[len(r.packages)-1-r.rnd.IntN(min(8, len(r.packages)))]
-	r.t.Logf("deleting or undeleting %s, good: %t", p.id, p.good)
+	r.T.Logf("deleting or undeleting %s, good: %t", p.id, p.good)
 	var cmd raftfsm.Command = raftfsm.UndeletePackage{Package: p.id, LimitedTo: p.token}
 	if p.good {
 		cmd = raftfsm.DeletePackage{Package: p.id}
 		defer r.checkPlan(p, before)()
 	}
-	switch _, err := r.leader.Propose(r.t.Context(), cmd); {
-	case err != nil && (p.good || p.path != "lib.pdb" || !errors.Is(err, catalog.ErrConflict)): // the two private PDBs conflict
-		r.t.Fatal(err)
+	switch _, err := r.Cluster.Propose(r.T.Context(), cmd); {
+	case err != nil && (p.good || p.Path != "lib.pdb" || !errors.Is(err, catalog.ErrConflict)): // the two private PDBs conflict
+		r.T.Fatal(err)
 	case p.good:
 		p.good = false
 	case err == nil:
@@ -164,21 +139,21 @@ func (r *bestRun) step(step int, before map[bestRequest]*build) map[bestRequest]
 
 // checkPlan plans the deletion of a package. Its result expects that the plan has named each package whose readers lost something.
 func (r *bestRun) checkPlan(doomed *modelPackage, before map[bestRequest]*build) (check func()) {
-	needs, err := r.fsm.Trace(r.t.Context(), []catalog.PackageID{doomed.id}, view.TraceDeletion)
+	needs, err := r.FSM.Trace(r.T.Context(), []catalog.PackageID{doomed.id}, view.TraceDeletion)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	losses, owners := needs.Losses(), r.owners(before)
 	return func() {
 		losers := r.losers(before, owners)
 		for _, l := range losses {
 			if losers[l.Package] == "" && r.owner(doomed.module) == owners[doomed.module] {
-				r.t.Errorf("the plan has the loss %+v, but no reader gets less", l)
+				r.T.Errorf("the plan has the loss %+v, but no reader gets less", l)
 			}
 			delete(losers, l.Package)
 		}
 		if len(losers) > 0 {
-			r.t.Errorf("the plan lacks the losses %v", losers)
+			r.T.Errorf("the plan lacks the losses %v", losers)
 		}
 	}
 }
@@ -215,21 +190,21 @@ func (r *bestRun) pushOne(step int, before map[bestRequest]*build) map[bestReque
 	products := []string{"a", "b", "c"}
 	r.rnd.Shuffle(3, func(i, j int) { products[i], products[j] = products[j], products[i] })
 	p := &modelPackage{build: r.builds[r.rnd.IntN(len(r.builds))], product: products[0], token: []catalog.Limit{nil, products[:1], products[:1], products[:2]}[r.rnd.IntN(4)]}
-	pushed, findings := r.pushWith(p.token, p.product, fmt.Sprint(step), p.content)
-	r.t.Logf("%s: build %d for %s with a token for %q is %s", pushed.ID, slices.Index(r.builds, p.build), p.product, p.token, pushed.State)
+	pushed, findings := r.PushWith(p.token, p.product, fmt.Sprint(step), p.File)
+	r.T.Logf("%s: build %d for %s with a token for %q is %s", pushed.ID, slices.Index(r.builds, p.build), p.product, p.token, pushed.State)
 	if p.id = pushed.ID; pushed.State == catalog.StateGood {
 		r.packages = append(r.packages, p)
 		r.admit(p, false, func(path string) bool { return before[bestRequest{0, path}] == p.build })
-	} else if p.path != "lib.pdb" || !strings.Contains(findings, "GEN-CONFLICT") {
-		r.t.Fatalf("the push has failed: %s", findings)
+	} else if p.Path != "lib.pdb" || !strings.Contains(findings, "GEN-CONFLICT") {
+		r.T.Fatalf("the push has failed: %s", findings)
 	}
 	if slices.Contains(slices.Collect(maps.Values(p.guest)), true) != strings.Contains(findings, "belongs to product") {
-		r.t.Fatalf("guest: %v, but the findings are %s", p.guest, findings)
+		r.T.Fatalf("guest: %v, but the findings are %s", p.guest, findings)
 	}
 	after := r.compare()
 	for q, b := range before {
 		if after[q] == nil || after[q].quality[q.path] < b.quality[q.path] {
-			r.t.Fatalf("reader %q gets less for %s after the push", bestReaders[q.reader], q.path)
+			r.T.Fatalf("reader %q gets less for %s after the push", bestReaders[q.reader], q.path)
 		}
 	}
 	return after
@@ -239,19 +214,19 @@ func (r *bestRun) pushOne(step int, before map[bestRequest]*build) map[bestReque
 func (r *bestRun) applyRules() {
 	before := r.compare()
 	owners := r.owners(before)
-	_, setErr := r.retainer.SetRetention(r.t.Context(), api.RetentionRequest{Rules: &[]string{"last=1"}})
-	deleted, applyErr := r.retainer.ApplyRetention(r.t.Context())
-	_, clearErr := r.retainer.SetRetention(r.t.Context(), api.RetentionRequest{Rules: &[]string{}})
+	_, setErr := r.Retention.SetRetention(r.T.Context(), api.RetentionRequest{Rules: &[]string{"last=1"}})
+	deleted, applyErr := r.Retention.ApplyRetention(r.T.Context())
+	_, clearErr := r.Retention.SetRetention(r.T.Context(), api.RetentionRequest{Rules: &[]string{}})
 	if err := errors.Join(setErr, applyErr, clearErr); err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
-	r.t.Logf("the rules have deleted %d packages", deleted)
+	r.T.Logf("the rules have deleted %d packages", deleted)
 	for _, p := range r.packages {
-		row, _ := r.fsm.Package(p.id)
+		row, _ := r.FSM.Package(p.id)
 		p.good = row.State == catalog.StateGood
 	}
 	if losers := r.losers(before, owners); len(losers) > 0 {
-		r.t.Fatalf("the rules have caused the losses %v", losers)
+		r.T.Fatalf("the rules have caused the losses %v", losers)
 	}
 }
 
@@ -270,18 +245,18 @@ func (r *bestRun) compare() map[bestRequest]*build {
 			if b := r.own[path]; quality == 0 && b != nil && reader == nil {
 				want = append(want, b)
 			}
-			status, body := r.get("/t/" + r.secrets[i] + path)
-			got := slices.IndexFunc(r.builds, func(b *build) bool { return bytes.Equal(b.bytes, body) })
+			status, body := r.Get("/t/" + r.secrets[i] + path)
+			got := slices.IndexFunc(r.builds, func(b *build) bool { return bytes.Equal(b.Bytes, body) })
 			if len(want) == 0 && status != http.StatusNotFound || len(want) > 0 && (got < 0 || !slices.Contains(want, r.builds[got])) {
-				r.t.Fatalf("reader %q gets %d with build %d for %s, want quality %d; the order is %v", reader, status, got, path, quality, r.order)
+				r.T.Fatalf("reader %q gets %d with build %d for %s, want quality %d; the order is %v", reader, status, got, path, quality, r.order)
 			}
 			if quality > 0 {
 				answers[bestRequest{i, path}] = r.builds[got]
 			}
 			l, _ := symid.ParseLookup(path[1:]) // the share and the metadata of debuginfod use Lookup
-			listed, err := r.fsm.Within(catalog.Scope{Products: reader}).Lookup(l.Keys[0].Index())
-			if err != nil || (len(listed) > 0) != (quality > 0) || quality > 0 && listed[0].Digest != r.builds[got].entry().SHA256 {
-				r.t.Fatalf("Lookup of %s for %q = %+v, %v, want build %d first", path, reader, listed, err, got)
+			listed, err := r.FSM.Within(catalog.Scope{Products: reader}).Lookup(l.Keys[0].Index())
+			if err != nil || (len(listed) > 0) != (quality > 0) || quality > 0 && listed[0].Digest != r.builds[got].Entry().SHA256 {
+				r.T.Fatalf("Lookup of %s for %q = %+v, %v, want build %d first", path, reader, listed, err, got)
 			}
 		}
 	}
@@ -291,32 +266,32 @@ func (r *bestRun) compare() map[bestRequest]*build {
 // TestUnreadableLines expects that find, the release check and the push say who gets no lines.
 func TestUnreadableLines(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		n, lib := startClusterWithoutLines(t, 1)[0], elfBuilds(t, 0)
+		n, lib := partstest.StartWithoutLines(t), elfBuilds(t, 0)
 		wantGap := func(want bool) {
 			t.Helper()
 			for _, reader := range []catalog.Limit{nil, {"app"}} {
-				r, err := n.releases.CheckRelease(access.WithScope(t.Context(), catalog.Scope{Products: reader}), api.ReleaseRequest{Product: "app", Version: "1"})
+				r, err := n.Releases.CheckRelease(access.WithScope(t.Context(), catalog.Scope{Products: reader}), api.ReleaseRequest{Product: "app", Version: "1"})
 				if err != nil || r.Complete == want || strings.Contains(fmt.Sprint(r.Gaps), "access to all products") != want {
 					t.Errorf("gaps for %q = %+v, %v, want a gap: %t", reader, r.Gaps, err, want)
 				}
 			}
 		}
-		first, _ := n.pushWith(nil, "installer", "1", lib[0].content)
-		n.pushWith(catalog.Limit{"app"}, "app", "1", lib[1].content)
+		first, _ := n.PushWith(nil, "installer", "1", lib[0].File)
+		n.PushWith(catalog.Limit{"app"}, "app", "1", lib[1].File)
 		wantGap(true)
 		for path := range lib[1].quality {
-			if got, err := n.explainer.FindKeys(t.Context(), []api.FindQuery{{Q: path[1:]}}); err != nil || !strings.Contains(got[0].Text, "scoped to app") || !strings.Contains(got[0].Next, "both products") {
+			if got, err := n.Explainer.FindKeys(t.Context(), []api.FindQuery{{Q: path[1:]}}); err != nil || !strings.Contains(got[0].Text, "scoped to app") || !strings.Contains(got[0].Next, "both products") {
 				t.Errorf("find %s = %+v, %v, want the reason and the remedy", path, got, err)
 			}
 		}
-		if _, err := n.leader.Propose(t.Context(), raftfsm.DeletePackage{Package: first.ID}); err != nil {
+		if _, err := n.Cluster.Propose(t.Context(), raftfsm.DeletePackage{Package: first.ID}); err != nil {
 			t.Fatal(err)
 		}
 		wantGap(false)
 
 		for i, reader := range []catalog.Limit{{"other"}, {"game", "app"}, {"game"}} {
-			n.addToken(access.Debugger, catalog.Grant{Role: catalog.RoleReader, Products: reader})
-			if p, findings := n.pushWith(nil, "game", fmt.Sprint(i), lib[0].content); p.State != catalog.StateGood || strings.Contains(findings, "GEN-READERS") != (i == 2) {
+			n.AddToken(access.Debugger, catalog.Grant{Role: catalog.RoleReader, Products: reader})
+			if p, findings := n.PushWith(nil, "game", fmt.Sprint(i), lib[0].File); p.State != catalog.StateGood || strings.Contains(findings, "GEN-READERS") != (i == 2) {
 				t.Errorf("with a reader of %q, the push is %s with %s", reader, p.State, findings)
 			}
 		}

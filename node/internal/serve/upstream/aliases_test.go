@@ -1,4 +1,4 @@
-package node
+package upstream_test
 
 import (
 	"fmt"
@@ -13,11 +13,12 @@ import (
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/testenv/tooltest"
+	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
 )
 
 // renamedLibraries returns libraries that contain another name than their file has.
-func renamedLibraries(t *testing.T) (libraries []content) {
+func renamedLibraries(t *testing.T) (libraries []partstest.File) {
 	dir := t.TempDir()
 	script := `echo 'int f(void) { return 1; }' >f.c
 		elf="$0 --target=x86_64-linux-gnu -g -shared -nostdlib -fuse-ld=lld -Wl,--build-id f.c"
@@ -37,7 +38,7 @@ func renamedLibraries(t *testing.T) (libraries []content) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		libraries = append(libraries, content{name, data})
+		libraries = append(libraries, partstest.File{Path: name, Bytes: data})
 	}
 	return libraries
 }
@@ -46,10 +47,9 @@ func renamedLibraries(t *testing.T) (libraries []content) {
 func TestAliasesOfBinaries(t *testing.T) {
 	renamed := renamedLibraries(t)
 	memnet.Simulate(t, func(t *testing.T) {
-		nodes := startCluster(t, 1)
-		n := nodes[0]
+		n := partstest.Start(t)
 		for _, library := range renamed {
-			n.pushWith(nil, "game", library.path, library)
+			n.PushWith(nil, "game", library.Path, library)
 		}
 		packages := map[string]catalog.PackageID{}
 		for i, file := range [][3]string{
@@ -59,22 +59,22 @@ func TestAliasesOfBinaries(t *testing.T) {
 		} {
 			record := symfiletest.CodeView{GUID: symid.GUID{1, byte(i)}, Age: 1, Path: `C:\build\` + file[2] + ".pdb"}
 			image := symfiletest.PE{Timestamp: uint32(i + 1), Records: []symfiletest.CodeView{record}}
-			p, _ := n.pushWith(nil, file[0], file[1], content{file[1], image.Bytes()})
+			p, _ := n.PushWith(nil, file[0], file[1], partstest.File{Path: file[1], Bytes: image.Bytes()})
 			packages[file[1]] = p.ID
 		}
-		open, removeOpen := addVendor(t, nodes, symbolStore)
+		open, removeOpen := n.AddVendor(partstest.SymbolStore)
 		defer removeOpen()
-		unity, removeUnity := addVendor(t, nodes, catalog.Upstream{Name: "unity", Protocol: catalog.ProtocolSymSrv, Offers: []string{"windowsplayer*"}})
+		unity, removeUnity := n.AddVendor(catalog.Upstream{Name: "unity", Protocol: catalog.ProtocolSymSrv, Offers: []string{"windowsplayer*"}})
 		defer removeUnity()
 
 		age := 0 // a new one for each step, because misses are cached
-		wantSent := func(v *vendor, sent bool, stems ...string) {
+		wantSent := func(v *partstest.Vendor, sent bool, stems ...string) {
 			t.Helper()
 			age++
 			for _, stem := range stems {
 				folder := fmt.Sprintf("/%s.pdb/0123456789ABCDEF0123456789ABCDEF%X", stem, age)
-				n.misses(folder + "/" + stem + ".pdb")
-				if got := v.wasAskedFor(folder); got != sent {
+				n.Misses(folder + "/" + stem + ".pdb")
+				if got := v.WasAskedFor(folder); got != sent {
 					t.Errorf("upstream %s was asked for %s: %t, want %t", v.Name, folder, got, sent)
 				}
 			}
@@ -83,16 +83,16 @@ func TestAliasesOfBinaries(t *testing.T) {
 		wantSent(open, true, "vcruntime120.amd64", "msvcr120", "apphost", "halmacpi")
 		wantSent(unity, true, "WindowsPlayer_Master_mono_x64")
 
-		if _, err := n.c.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "theirs.dll"}}); err != nil {
+		if _, err := n.API.AcceptGaps(t.Context(), api.AcceptRequest{Product: "game", Patterns: []string{"steam.dll", "theirs.dll"}}); err != nil {
 			t.Fatal(err)
 		}
 		wantSent(open, true, "steam_release")
 		wantSent(open, false, "shared")
 
 		for _, name := range []string{"plugin.dll", "vcruntime120.dll", "crt.dll", "Tool.exe", "mine.dll"} {
-			open.propose(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
+			n.Cluster.Apply(raftfsm.PurgePackage{Package: packages[name], By: "ann"})
 		}
-		open.propose(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
+		n.Cluster.Apply(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
 		wantSent(open, false, "moonshot", "shared")
 		wantSent(open, true, "vcruntime120.amd64", "msvcr120", "apphost")
 	})

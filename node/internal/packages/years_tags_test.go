@@ -1,4 +1,4 @@
-package node
+package packages_test
 
 import (
 	"context"
@@ -41,7 +41,7 @@ type arcadePush struct {
 func simulateArcade(t *testing.T, seed uint64, weeks int) map[string]string {
 	s := startSimulation(t, seed, raftfsm.MaxFeature)
 	s.rnd = rand.New(rand.NewPCG(seed, 22))
-	_, err := s.retainer.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{"days=7"}})
+	_, err := s.Retention.SetRetention(t.Context(), api.RetentionRequest{Rules: &[]string{"days=7"}})
 	s.check(err)
 	a := &arcadeTeam{releaseSimulation: s, narrowedWeek: weeks / 2}
 	for s.week = 1; s.week <= weeks; s.week++ {
@@ -49,7 +49,7 @@ func simulateArcade(t *testing.T, seed uint64, weeks int) map[string]string {
 		a.release()
 		if s.week == a.narrowedWeek {
 			patterns := []string{"v*", "release-*", "3.*", "!*nightly*"}
-			_, err := s.retainer.SetRetention(t.Context(), api.RetentionRequest{PinTags: &patterns, UnpinOtherTags: true})
+			_, err := s.Retention.SetRetention(t.Context(), api.RetentionRequest{PinTags: &patterns, UnpinOtherTags: true})
 			s.check(err)
 		}
 		a.removeByID()
@@ -94,17 +94,17 @@ func (a *arcadeTeam) release() {
 	member, library := a.push("arcade", version), a.push("motor", fmt.Sprint(a.week))
 	q := releaseRequest(version, []pushedBinary{tagged.binary, library.binary})
 	q.Product, q.Previous = "arcade", api.NoPrevious
-	_, err := a.c.RecordDependencies(a.t.Context(), q)
+	_, err := a.API.RecordDependencies(a.T.Context(), q)
 	a.check(err)
 	a.tagged, a.others = append(a.tagged, tagged), append(a.others, member, library)
 }
 
 func (a *arcadeTeam) removeByID() {
-	for _, remove := range []func(context.Context, catalog.PackageID, api.DeleteRequest) error{a.c.Delete, a.c.Purge} {
+	for _, remove := range []func(context.Context, catalog.PackageID, api.DeleteRequest) error{a.API.Delete, a.API.Purge} {
 		for _, pushes := range [][]arcadePush{a.tagged, a.others} {
 			p := pushes[a.rnd.IntN(len(pushes))]
-			if err := remove(a.t.Context(), p.id, api.DeleteRequest{}); !errors.Is(err, catalog.ErrConflict) {
-				a.violate(removalsRefused, "removing %s with %s returned %v", p.id, p.binary.path, err)
+			if err := remove(a.T.Context(), p.id, api.DeleteRequest{}); !errors.Is(err, catalog.ErrConflict) {
+				a.violate(removalsRefused, "removing %s with %s returned %v", p.id, p.binary.Path, err)
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (a *arcadeTeam) verify() {
 		a.wantServed(releasesServed, string(p.id), []pushedBinary{p.binary})
 	}
 	for _, nightly := range a.nightlies {
-		status, _ := a.get(fmt.Sprintf("/buildid/%x/debuginfo", nightly.buildID))
+		status, _ := a.Get(fmt.Sprintf("/buildid/%x/debuginfo", nightly.buildID))
 		if status == http.StatusOK && a.week > max(nightly.week, a.narrowedWeek) {
 			a.violate(nightliesExpire, "a nightly from week %d is still served", nightly.week)
 		}

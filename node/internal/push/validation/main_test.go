@@ -1,0 +1,9 @@
+package validation_test
+
+import (
+	"testing"
+
+	"symkeep/node/nodetest/partstest"
+)
+
+func TestMain(m *testing.M) { partstest.Main(m) }

@@ -1,0 +1,9 @@
+package lookup_test
+
+import (
+	"testing"
+
+	"symkeep/node/nodetest/partstest"
+)
+
+func TestMain(m *testing.M) { partstest.Main(m) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,40 +36,68 @@ func (b binary) key() symid.Key {
 	return symid.BuildIDKey(symid.BuildID(bytes.Repeat([]byte{b.content}, 20)), b.artifact, "")
 }
 
-// push adds a good package of version 1. labels are pairs of a name and a value.
+func (b binary) digest() catalog.Digest { return catalog.Digest{b.content, byte(b.artifact)} }
+
+// push adds a good package of app 1. labels are pairs of a name and a value.
 func (w *world) push(b binary, labels ...string) catalog.PackageID {
-	w.pushes++
-	id := catalog.NewPackageID(time.UnixMilli(int64(w.pushes)))
-	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: "app", Version: "1", Labels: map[string]string{}, LeaseMillis: 1000}
-	for i := 0; i < len(labels); i += 2 {
-		open.Labels[labels[i]] = labels[i+1]
-	}
-	digest := catalog.Digest{b.content, byte(b.artifact)}
-	w.Apply(open)
-	w.Apply(raftfsm.AddFiles{Package: id, Files: []raftfsm.FileEntry{{Path: b.name, Size: 10, SHA256: digest}}})
-	w.Apply(raftfsm.PutReceipts{Receipts: []catalog.Receipt{{Digest: digest, RawSize: 10, Holders: []catalog.NodeID{clustertest.Self, clustertest.Away},
-		Packed: catalog.Packed{SHA256: digest, Size: 5, Container: catalog.ContainerCab}}}})
-	w.Apply(raftfsm.CommitPackage{Package: id, Files: 1})
-	token := w.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
-	report := catalog.FileReport{Kind: catalog.KindELF, Arch: "x64", Keys: []catalog.RankedKey{{Key: b.key(), Rank: 5}}}
-	w.Apply(raftfsm.AddKeys{Package: id, Token: token, Reports: []catalog.FileReport{report}})
+	return w.pushAs("app", "1", b, labels...)
+}
+
+func (w *world) pushAs(product, version string, b binary, labels ...string) catalog.PackageID {
+	id, token := w.validate(product, version, b, labels...)
 	w.Apply(raftfsm.RecordVerdict{Package: id, Token: token, Files: 1})
 	return id
 }
 
-func (w *world) decide(mode deletion.Mode, id catalog.PackageID) (*deletion.Plan, *deletion.Decision) {
+func (w *world) pushFailed(b binary) catalog.PackageID {
+	id, token := w.validate("app", "1", b)
+	w.Apply(raftfsm.AddFindings{Package: id, Token: token, Findings: []catalog.Finding{{Code: "GEN-NOLINES", Severity: catalog.Error, Message: "no lines"}}})
+	w.Apply(raftfsm.RecordVerdict{Package: id, Token: token, Files: 1})
+	return id
+}
+
+func (w *world) isGood(id catalog.PackageID) bool {
+	p, err := w.FSM.Package(id)
+	return err == nil && p.State == catalog.StateGood
+}
+
+// validate takes a package to the moment before its verdict, and returns the token of its claim.
+func (w *world) validate(product, version string, b binary, labels ...string) (catalog.PackageID, uint64) {
+	w.pushes++
+	id := catalog.NewPackageID(time.UnixMilli(int64(w.pushes)))
+	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: product, Version: version, Labels: map[string]string{}, LeaseMillis: 1000}
+	for i := 0; i < len(labels); i += 2 {
+		open.Labels[labels[i]] = labels[i+1]
+	}
+	digest := b.digest()
+	w.Apply(open)
+	w.Apply(raftfsm.AddFiles{Package: id, Files: []raftfsm.FileEntry{{Path: b.name, Size: 10, SHA256: digest}}})
+	w.Apply(raftfsm.PutReceipts{Receipts: []catalog.Receipt{{Digest: digest, RawSize: 10, Holders: []catalog.NodeID{clustertest.Self, clustertest.Away},
+		Packed: catalog.Packed{SHA256: digest, Size: 5, Container: catalog.ContainerCab}}}})
+	w.Apply(raftfsm.CommitPackage{Package: id, Files: 1, At: time.Now().UTC()})
+	token := w.Apply(raftfsm.ClaimValidation{Package: id, Node: clustertest.Self}).Index
+	report := catalog.FileReport{Kind: catalog.KindELF, Arch: "x64", Keys: []catalog.RankedKey{{Key: b.key(), Rank: 5}}}
+	w.Apply(raftfsm.AddKeys{Package: id, Token: token, Reports: []catalog.FileReport{report}})
+	return id, token
+}
+
+// decide plans the removal of packages, and returns the decision about the first.
+func (w *world) decide(mode deletion.Mode, ids ...catalog.PackageID) (*deletion.Plan, *deletion.Decision) {
 	w.t.Helper()
 	plan := deletion.NewPlan(w.FSM, mode)
 	w.t.Cleanup(plan.Close)
-	pkg, err := w.FSM.Package(id)
-	if err != nil {
+	for _, id := range ids {
+		pkg, readErr := w.FSM.Package(id)
+		d, examineErr := plan.Examine(pkg)
+		if err := errors.Join(readErr, examineErr); err != nil {
+			w.t.Fatal(err)
+		}
+		plan.Add(d)
+	}
+	if err := plan.Decide(w.t.Context()); err != nil {
 		w.t.Fatal(err)
 	}
-	d, err := plan.DecideOne(w.t.Context(), pkg)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return plan, d
+	return plan, plan.Decisions()[0]
 }
 
 var (
@@ -203,5 +232,101 @@ func TestOnlyRelevantPushesOutdateThePlan(t *testing.T) {
 	w.push(program, tag, "v1")
 	if err := plan.Commit(t.Context(), w.Cluster, raftfsm.DeletePackage{Package: doomed}); !errors.Is(err, deletion.ErrOutdated) {
 		t.Errorf("Commit after the version was tagged = %v, want %v", err, deletion.ErrOutdated)
+	}
+}
+
+func TestLastCopyIsKept(t *testing.T) {
+	for _, mode := range []deletion.Mode{deletion.Cleanup, deletion.ByRule, deletion.ByID} {
+		w := newWorld(t)
+		w.push(program, tag, "v1")
+		first, second := w.pushAs("app", "2", debugFile), w.pushAs("app", "3", debugFile)
+		if _, d := w.decide(mode, first); d.Keep {
+			t.Errorf("mode %d keeps one of two copies", mode)
+		}
+		if plan, _ := w.decide(mode, first, second); len(plan.Removed()) != 1 {
+			t.Errorf("mode %d removes %d of two copies, want one", mode, len(plan.Removed()))
+		}
+		w.Apply(raftfsm.DeletePackage{Package: second})
+		if _, d := w.decide(mode, first); !d.Keep {
+			t.Errorf("mode %d relies on a copy in the trash", mode)
+		}
+	}
+}
+
+func TestOnlyRetentionKeepsWhatUnpinnedPackagesNeed(t *testing.T) {
+	w := newWorld(t)
+	user, needed := w.push(program), w.pushAs("app", "2", debugFile)
+	for mode, want := range map[deletion.Mode]bool{deletion.Cleanup: false, deletion.ByID: false, deletion.ByRule: true} {
+		plan, d := w.decide(mode, needed)
+		reason, err := plan.Reason(d, catalog.Scope{})
+		if d.Keep != want || d.Protected() || err != nil || strings.Contains(reason, string(user)) != want {
+			t.Errorf("mode %d: decision = %+v with the reason %q, %v, want it kept: %t", mode, d, reason, err, want)
+		}
+	}
+	if plan, _ := w.decide(deletion.ByRule, user, needed); len(plan.Removed()) != 2 {
+		t.Errorf("retention removes %d of two expired packages", len(plan.Removed()))
+	}
+}
+
+func TestOwnPinIsNeverOverridden(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	member, tagged, failed := w.push(library), w.push(library, tag, "v1"), w.pushFailed(laterBuild)
+	for _, tt := range []struct {
+		id           catalog.PackageID
+		ownPin, held bool
+	}{{member, false, true}, {tagged, true, true}, {failed, false, false}} {
+		plan, d := w.decide(deletion.ByID, tt.id)
+		removable, err := plan.IsRemovable(d)
+		reason, _ := plan.Reason(d, catalog.Scope{})
+		releases, _ := plan.Releases(d, catalog.Scope{})
+		if !d.Keep || removable || err != nil || d.OwnPin != tt.ownPin || d.IsHeld() != tt.held || reason != d.Pin || len(releases) != 1 {
+			t.Errorf("%+v: decision = %+v, removable: %t, %v, reason = %q, releases = %q", tt, d, removable, err, reason, releases)
+		}
+	}
+}
+
+func TestUnpinOutsideReleaseAffectsNone(t *testing.T) {
+	w := newWorld(t)
+	id := w.push(program, tag, "v1")
+	w.Apply(raftfsm.PinPackage{Package: id, Removable: true})
+	plan, d := w.decide(deletion.ByID, id)
+	reason, _ := plan.Reason(d, catalog.Scope{})
+	releases, _ := plan.Releases(d, catalog.Scope{})
+	if d.Keep || d.AffectsReleases() || d.IsHeld() || reason != "" || len(releases) > 0 {
+		t.Errorf("decision = %+v, reason = %q, releases = %q, want nothing", d, reason, releases)
+	}
+}
+
+func TestReasonsHideOtherProducts(t *testing.T) {
+	w := newWorld(t)
+	shipped := w.pushAs("engine", "7", library)
+	w.push(program, tag, "v1")
+	w.recordDependency(library)
+	plan, d := w.decide(deletion.Cleanup, shipped)
+	for _, products := range []catalog.Limit{nil, {"engine"}, {"engine", "app"}} {
+		scope := catalog.Scope{Products: products}
+		reason, reasonErr := plan.Reason(d, scope)
+		releases, releasesErr := plan.Releases(d, scope)
+		if err := errors.Join(reasonErr, releasesErr); err != nil || reason == "" || len(releases) != 1 {
+			t.Fatalf("%q: reason = %q, releases = %q, %v, want both", products, reason, releases, err)
+		}
+		if visible := !products.Excludes("app"); strings.Contains(reason, "app 1") != visible || (releases[0] == "app 1") != visible {
+			t.Errorf("%q: reason = %q, releases = %q, want them to name app 1: %t", products, reason, releases, visible)
+		}
+	}
+}
+
+func TestTrashedMemberIsNotReplacedByLookalikes(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	trashed, alsoTrashed := w.push(library), w.push(library)
+	w.Apply(raftfsm.DeletePackage{Package: trashed})
+	w.Apply(raftfsm.DeletePackage{Package: alsoTrashed})
+	w.pushFailed(library)
+	w.push(binary{"libother.so", library.content, library.artifact})
+	w.push(binary{library.name, 9, library.artifact})
+	if _, d := w.decide(deletion.Cleanup, trashed); d.Pin == "" {
+		t.Errorf("decision = %+v, want that its release keeps it", d)
 	}
 }

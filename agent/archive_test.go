@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/container/containertest"
+	"symkeep/node/nodetest/realnode"
 )
 
 // zipped packs files, in the order of their names.
@@ -203,7 +204,7 @@ func TestCheckIgnoresArchives(t *testing.T) {
 // A member is read more than once after the scan: hashed, sent, and sent again
 // from where a connection broke.
 func TestPushSendsMembers(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	big := string(uniqueSym("libbig.so", twoParts))
@@ -231,7 +232,7 @@ func TestPushSendsMembers(t *testing.T) {
 
 // What was unpacked is removed when the push is interrupted, too.
 func TestInterruptedPushRemovesMembers(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	dir := tree(t, map[string]string{"app.zip": zipped(t, map[string]string{"liba.so.sym": string(uniqueSym("liba.so", 0))})})
@@ -259,7 +260,7 @@ func (f reporterFunc) Report(e agent.Event) { f(e) }
 
 // An archive that cannot be opened fails the push before anything is sent.
 func TestPushOfDamagedArchive(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	b := zipped(t, map[string]string{"liba.so.sym": string(uniqueSym("liba.so", 0))})
 	dir := tree(t, map[string]string{"app.zip": b[:len(b)-10], "b.sym": string(uniqueSym("b", 0))})
 	r, err := agent.Push(t.Context(), config(dir), c.servers(), &events{})

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 )
 
 // batchFiles is enough files for a push to use a batch.
@@ -33,7 +34,7 @@ func isBatch(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/blob
 
 func TestSmallFilesShareARequest(t *testing.T) {
 	for _, raw := range []bool{false, true} {
-		c := newCluster(t, sharedNode(t), 1)
+		c := newCluster(t, realnode.Shared(t), 1)
 		cfg := smallFilesConfig(t)
 		cfg.Raw = raw
 		_, reported := c.pushGood(cfg)
@@ -59,7 +60,7 @@ func TestFailedBatch(t *testing.T) {
 		},
 		"maintenance page": func(_ *proxy, w http.ResponseWriter, r *http.Request) { respondAsProxy(w, r, http.StatusOK, "{}") },
 	} {
-		c := newCluster(t, sharedNode(t), 1)
+		c := newCluster(t, realnode.Shared(t), 1)
 		c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
 			if isBatch(r) {
 				fail(p, w, r)
@@ -76,7 +77,7 @@ func TestFailedBatch(t *testing.T) {
 }
 
 func TestSameBatchTwiceAtOnce(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	cfg := smallFilesConfig(t)
 	var pushes sync.WaitGroup
 	for range 2 {
@@ -92,7 +93,7 @@ func TestSameBatchTwiceAtOnce(t *testing.T) {
 
 // TestRejectedBatch expects that a node stores nothing of a batch with a wrong blob.
 func TestRejectedBatch(t *testing.T) {
-	client := sharedNode(t).client
+	client := realnode.Shared(t).Client
 	opened, err := client.Open(t.Context(), api.OpenRequest{IdempotencyKey: t.Name(), Product: "app", Version: "batch"})
 	if err != nil {
 		t.Fatal(err)

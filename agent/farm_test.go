@@ -21,15 +21,16 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 )
 
 // twoParts is the size of a file that needs two parts if it is sent uncompressed.
 const twoParts = blob.MaxPartBytes + 1000
 
 // announce opens a package without an agent, and returns the first part of each file.
-func (n *realNode) announce(t *testing.T, size int, digests ...catalog.Digest) []blob.Part {
+func announce(t *testing.T, n *realnode.Node, size int, digests ...catalog.Digest) []blob.Part {
 	t.Helper()
-	opened, err := n.client.Open(t.Context(), api.OpenRequest{IdempotencyKey: rand.Text(), Product: "engine", Version: "1"})
+	opened, err := n.Client.Open(t.Context(), api.OpenRequest{IdempotencyKey: rand.Text(), Product: "engine", Version: "1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,19 +40,19 @@ func (n *realNode) announce(t *testing.T, size int, digests ...catalog.Digest) [
 		request.Files = append(request.Files, api.FileEntry{Path: fmt.Sprint(i, ".sym"), Size: int64(size), SHA256: d})
 		parts = append(parts, blob.Part{Package: opened.Package, Digest: d, Encoding: blob.Raw})
 	}
-	if _, err := n.client.AddFiles(t.Context(), opened.Package, request); err != nil {
+	if _, err := n.Client.AddFiles(t.Context(), opened.Package, request); err != nil {
 		t.Fatal(err)
 	}
 	return parts
 }
 
 // beginUpload becomes the sender of a file, and sends its beginning.
-func (n *realNode) beginUpload(t *testing.T, p blob.Part, beginning []byte) {
+func beginUpload(t *testing.T, n *realnode.Node, p blob.Part, beginning []byte) {
 	t.Helper()
-	if _, err := n.client.FindParts(t.Context(), p); err != nil {
+	if _, err := n.Client.FindParts(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.client.SendPart(t.Context(), p, api.PartBody{Reader: bytes.NewReader(beginning), Size: int64(len(beginning))}); err != nil {
+	if _, err := n.Client.SendPart(t.Context(), p, api.PartBody{Reader: bytes.NewReader(beginning), Size: int64(len(beginning))}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -86,7 +87,7 @@ func TestJobsShareOneUpload(t *testing.T) {
 	// The limits allow for one lease that expires on a busy machine. The first job sends a small file without asking.
 	for size, maxCopies := range map[int]int{twoParts: 2, 20_000: 3} {
 		const jobs = 5
-		c := newCluster(t, sharedNode(t), 1)
+		c := newCluster(t, realnode.Shared(t), 1)
 		var seen sync.Map
 		var started atomic.Int32
 		var gate freezer
@@ -127,13 +128,13 @@ func TestJobsShareOneUpload(t *testing.T) {
 // only the rest.
 func TestStalledSenderIsReplaced(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	content := uniqueSym("a", 50_000)
 	cfg := symConfig(t, content)
 	cfg.Raw = true
-	cfg.Token = c.requireToken(t)
-	stalled := c.announce(t, len(content), sha256.Sum256(content))[0]
-	c.beginUpload(t, stalled, content[:30_000])
+	cfg.Token = requireToken(t, c.Node)
+	stalled := announce(t, c.Node, len(content), sha256.Sum256(content))[0]
+	beginUpload(t, c.Node, stalled, content[:30_000])
 	var toldToWait atomic.Bool
 	c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) != stepOffset {
@@ -158,7 +159,7 @@ func TestStalledSenderIsReplaced(t *testing.T) {
 // TestSlowSenderStepsBack tells a push after its first part that another one has taken over. It must ask again before it continues.
 func TestSlowSenderStepsBack(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	var asked atomic.Int32
 	var toldToWait atomic.Bool
 	c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
@@ -186,12 +187,12 @@ func TestSlowSenderStepsBack(t *testing.T) {
 func TestBusyNodeMakesUploadsWait(t *testing.T) {
 	t.Parallel()
 	const limit = 64
-	n := privateNode(t)
+	n := realnode.Start(t)
 	var digests []catalog.Digest
 	for i := range byte(limit) {
 		digests = append(digests, catalog.Digest{1, i})
 	}
-	others := n.announce(t, twoParts, digests...)
+	others := announce(t, n, twoParts, digests...)
 
 	t.Run("requests", func(t *testing.T) {
 		var requests sync.WaitGroup
@@ -200,9 +201,9 @@ func TestBusyNodeMakesUploadsWait(t *testing.T) {
 		defer writer.Close()
 		for _, p := range others {
 			body := io.MultiReader(bytes.NewReader(make([]byte, 10_000)), rest)
-			requests.Go(func() { n.client.SendPart(t.Context(), p, api.PartBody{Reader: body, Size: 20_000}) })
+			requests.Go(func() { n.Client.SendPart(t.Context(), p, api.PartBody{Reader: body, Size: 20_000}) })
 		}
-		eventually(t, "all upload slots are taken", func() bool { return n.hasMetric(fmt.Sprint("symkeep_http_uploads ", limit)) })
+		realnode.Eventually(t, "all upload slots are taken", func() bool { return hasMetric(n, fmt.Sprint("symkeep_http_uploads ", limit)) })
 		c := newCluster(t, n, 1)
 		var puts atomic.Int32
 		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
@@ -221,7 +222,7 @@ func TestBusyNodeMakesUploadsWait(t *testing.T) {
 	t.Run("large files", func(t *testing.T) {
 		for _, p := range others {
 			p.Offset = 1 // an early part opens a session without allocating its buffers
-			n.beginUpload(t, p, []byte("a"))
+			beginUpload(t, n, p, []byte("a"))
 		}
 		c := newCluster(t, n, 1)
 		var asked, puts atomic.Int32
@@ -234,7 +235,7 @@ func TestBusyNodeMakesUploadsWait(t *testing.T) {
 				for _, offset := range []int64{0, twoParts / 2} {
 					p := others[0]
 					p.Offset = offset
-					n.client.SendPart(t.Context(), p, api.PartBody{Reader: bytes.NewReader(make([]byte, twoParts/2)), Size: twoParts / 2})
+					n.Client.SendPart(t.Context(), p, api.PartBody{Reader: bytes.NewReader(make([]byte, twoParts/2)), Size: twoParts / 2})
 				}
 			}
 			return false
@@ -247,8 +248,8 @@ func TestBusyNodeMakesUploadsWait(t *testing.T) {
 }
 
 // hasMetric reports whether the node's metrics contain a line.
-func (n *realNode) hasMetric(line string) bool {
-	resp, err := http.Get("http://" + n.addr + "/metrics")
+func hasMetric(n *realnode.Node, line string) bool {
+	resp, err := http.Get(n.URL + "/metrics")
 	if err != nil {
 		return false
 	}
@@ -259,26 +260,26 @@ func (n *realNode) hasMetric(line string) bool {
 
 func TestTwoNodes(t *testing.T) {
 	t.Parallel()
-	first := privateNode(t)
-	second := privateNode(t, first.gossipAddr)
+	first := realnode.Start(t)
+	second := realnode.Start(t, first)
 	t.Run("one node collects a contended file", func(t *testing.T) { testOneCollector(t, first, second) })
 	t.Run("the queue advances on the other node", func(t *testing.T) { testRemoteQueueProgress(t, first, second) })
 }
 
 // testOneCollector expects that a job is directed to the node where another job has asked first, even before any data has arrived.
-func testOneCollector(t *testing.T, first, second *realNode) {
+func testOneCollector(t *testing.T, first, second *realnode.Node) {
 	const size = 8 << 20 // for such a file, a node waits 2 seconds for its peers
 	var attempt byte
-	eventually(t, "the second job is told to wait for the first", func() bool { // on a busy machine, the nodes' timeouts may expire
+	realnode.Eventually(t, "the second job is told to wait for the first", func() bool { // on a busy machine, the nodes' timeouts may expire
 		attempt++
 		d := catalog.Digest{2, attempt}
-		early := first.announce(t, size, d)[0]
-		late := second.announce(t, size, d)[0]
-		sending, err := first.client.FindParts(t.Context(), early)
+		early := announce(t, first, size, d)[0]
+		late := announce(t, second, size, d)[0]
+		sending, err := first.Client.FindParts(t.Context(), early)
 		if err != nil || sending.OtherSender {
 			t.Fatalf("FindParts of the first job = %+v, %v, want permission to send", sending, err)
 		}
-		waiting, err := second.client.FindParts(t.Context(), late)
+		waiting, err := second.Client.FindParts(t.Context(), late)
 		if err != nil || attempt > 30 {
 			t.Fatalf("FindParts of the second job = %+v, %v, want it to wait for node %s", waiting, err, sending.Node)
 		}
@@ -302,31 +303,31 @@ func (o *queueObserver) Package(ctx context.Context, id catalog.PackageID, wait 
 
 // testRemoteQueueProgress waits for a verdict on one node while the other node validates an earlier package. TestQueueIsProgress
 // checks that such progress extends the timeout.
-func testRemoteQueueProgress(t *testing.T, first, second *realNode) {
-	first.breakValidator(t, "count")
-	second.breakValidator(t, "count")
+func testRemoteQueueProgress(t *testing.T, first, second *realnode.Node) {
+	first.BreakValidator(t, "count")
+	second.BreakValidator(t, "count")
 	cfg := symConfig(t, uniqueSym("earlier", 0))
 	cfg.NoWait = true
-	earlier, err := agent.Push(t.Context(), cfg, []agent.Server{first.client}, &events{})
+	earlier, err := agent.Push(t.Context(), cfg, []agent.Server{first.Client}, &events{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var claim *catalog.Claim
-	eventually(t, "a node validates the earlier package", func() bool {
-		status, _ := first.client.Package(t.Context(), earlier.Package, 0)
+	realnode.Eventually(t, "a node validates the earlier package", func() bool {
+		status, _ := first.Client.Package(t.Context(), earlier.Package, 0)
 		claim = status.Claim
 		return claim != nil
 	})
 	idle := first
-	if claim.Node == first.id {
+	if claim.Node == first.ID {
 		idle = second
 	}
-	idle.breakValidator(t, "hang") // so that the later package makes no progress of its own
+	idle.BreakValidator(t, "hang") // so that the later package makes no progress of its own
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	counts := map[int]bool{}
-	server := &queueObserver{idle.client, func(queue api.QueueProgress) {
+	server := &queueObserver{idle.Client, func(queue api.QueueProgress) {
 		if queue.Ahead == 1 && queue.Checked > 0 {
 			counts[queue.Checked] = true
 		}

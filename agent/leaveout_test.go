@@ -12,12 +12,13 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestLeaveOut pushes given files but for those that are missing or damaged, and allows only what they need.
 func TestLeaveOut(t *testing.T) {
 	t.Parallel()
-	c, dir := newCluster(t, privateNode(t), 1), t.TempDir()
+	c, dir := newCluster(t, realnode.Start(t), 1), t.TempDir()
 	file := func(path string, content []byte) agent.GivenFile {
 		local := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 		if content != nil {

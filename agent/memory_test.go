@@ -17,12 +17,13 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/testenv/fulltest"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestPushMemory sends a file that is far larger than the memory it may take. The proxy answers in place of the node, whose
 // allocations would count too.
 func TestPushMemory(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	const size = 256 << 20
 	dir := tree(t, map[string]string{"big.sym": string(uniqueSym("big", 0))})
 	if err := os.Truncate(filepath.Join(dir, "big.sym"), size); err != nil {
@@ -38,14 +39,14 @@ func TestPushMemory(t *testing.T) {
 		for len(blocks) > 0 {
 			packed, raw, err := cab.FirstBlock(blocks)
 			if err != nil {
-				dropConnection()
+				realnode.DropConnection()
 			}
 			blocks = blocks[packed:]
 			end += int64(raw)
 		}
 		sent.Add(end - uploadOffset(r))
 		if end == size {
-			failAsNode(w, fmt.Errorf("nothing is stored: %w", catalog.ErrConflict))
+			realnode.Fail(w, fmt.Errorf("nothing is stored: %w", catalog.ErrConflict))
 		} else {
 			respondAsProxy(w, r, http.StatusOK, fmt.Sprintf(`{"offset": %d}`, end))
 		}

@@ -15,13 +15,14 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 )
 
 // eachEncoding runs a test with a file of the given size, once packed and once raw.
 func eachEncoding(t *testing.T, size int, test func(*testing.T, *cluster, agent.Config)) {
 	for _, encoding := range []blob.Encoding{blob.MSZIP, blob.Raw} {
 		t.Run(string(encoding), func(t *testing.T) {
-			c := newCluster(t, sharedNode(t), 1)
+			c := newCluster(t, realnode.Shared(t), 1)
 			cfg := symConfig(t, noisySym("a", size))
 			cfg.Raw = encoding == blob.Raw
 			test(t, c, cfg)
@@ -70,7 +71,7 @@ func TestPartsBelowBodyLimit(t *testing.T) {
 		c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 			// The parts of four attempts are too large: 1000, 500, 250 and 125 kB.
 			if stepOf(r) == stepOffset && attempts.Add(1) > 5 {
-				failAsNode(w, errTooManyAttempts)
+				realnode.Fail(w, errTooManyAttempts)
 				return true
 			}
 			if r.ContentLength <= 70_000 {
@@ -89,10 +90,10 @@ var errTooManyAttempts = fmt.Errorf("the agent keeps sending parts that are too 
 // TestPartsBelowSilentLimit uses a proxy that drops the connection instead of responding with status 413.
 func TestPartsBelowSilentLimit(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 		if r.ContentLength > 300_000 {
-			dropConnection()
+			realnode.DropConnection()
 		}
 		return false
 	}
@@ -104,7 +105,7 @@ func TestPartsBelowSilentLimit(t *testing.T) {
 // TestBodyLimitTooLow expects advice instead of retries until the timeout, because no request can pass this limit.
 func TestBodyLimitTooLow(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) != stepUpload {
 			return false
@@ -130,14 +131,14 @@ func TestPartSizeRecovers(t *testing.T) {
 		{"only uploads fail", []step{stepUpload}, blob.MaxPartBytes / 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := newCluster(t, sharedNode(t), 1)
+			c := newCluster(t, realnode.Shared(t), 1)
 			var started, repaired atomic.Bool
 			c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 				if stepOf(r) == stepUpload {
 					started.Store(true)
 				}
 				if started.Load() && !repaired.Load() && slices.Contains(tt.dropped, stepOf(r)) {
-					dropConnection()
+					realnode.DropConnection()
 				}
 				return false
 			}
@@ -161,7 +162,7 @@ func TestPartSizeRecovers(t *testing.T) {
 // TestPartsLost acknowledges a part that the node never receives, which looks to the agent like a restart of the node.
 func TestPartsLost(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	var lost atomic.Bool
 	c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) != stepUpload || uploadOffset(r) > 0 || lost.Swap(true) {
@@ -181,7 +182,7 @@ func TestPartsLost(t *testing.T) {
 // TestCorruptPartsAreSentRaw corrupts every packed part.
 func TestCorruptPartsAreSentRaw(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) == stepUpload && r.Header.Get(api.HeaderUploadPart) == string(blob.MSZIP) {
 			body := make([]byte, r.ContentLength)
@@ -200,7 +201,7 @@ func TestCorruptPartsAreSentRaw(t *testing.T) {
 
 // TestPushAsksBeforePacking expects that a large file is neither compressed nor sent if another push has sent it since it was announced.
 func TestPushAsksBeforePacking(t *testing.T) {
-	c, other := newCluster(t, sharedNode(t), 1), newCluster(t, sharedNode(t), 1)
+	c, other := newCluster(t, realnode.Shared(t), 1), newCluster(t, realnode.Shared(t), 1)
 	cfg := symConfig(t, uniqueSym("a", twoParts))
 	var es events
 	r, err := agent.Push(t.Context(), cfg, c.servers(), reporterFunc(func(e agent.Event) {

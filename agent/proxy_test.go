@@ -18,19 +18,18 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 )
 
 // A cluster is a real node behind fault-injecting proxies. To the agent, each proxy is one server of the cluster.
 type cluster struct {
-	*realNode
+	*realnode.Node
 	t       *testing.T
 	proxies []*proxy
-	backend *http.Transport
 
 	// intercept may change a request, or handle it and return true. Set it before the first request.
 	intercept func(p *proxy, w http.ResponseWriter, r *http.Request) bool
@@ -54,13 +53,11 @@ type proxy struct {
 }
 
 // newCluster starts proxies in front of a node, and stops them when the test ends.
-func newCluster(t *testing.T, n *realNode, proxies int) *cluster {
-	c := &cluster{realNode: n, t: t}
-	c.backend = &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: time.Minute}
+func newCluster(t *testing.T, n *realnode.Node, proxies int) *cluster {
+	c := &cluster{Node: n, t: t}
 	for range proxies {
 		p := &proxy{cluster: c}
-		p.Server = httptest.NewServer(p)
-		t.Cleanup(p.Close)
+		p.Server = n.Proxy(t, p.serve)
 		c.proxies = append(c.proxies, p)
 	}
 	return c
@@ -68,11 +65,11 @@ func newCluster(t *testing.T, n *realNode, proxies int) *cluster {
 
 // servers returns a new client for each proxy.
 func (c *cluster) servers() []agent.Server {
-	var urls []string
+	var servers []agent.Server
 	for _, p := range c.proxies {
-		urls = append(urls, p.URL)
+		servers = append(servers, c.NewClient(c.t, p.URL))
 	}
-	return dial(c.t, urls...)
+	return servers
 }
 
 // pushGood pushes a package, and expects the verdict good.
@@ -94,7 +91,7 @@ func (c *cluster) packages() []catalog.Package {
 	c.mu.Unlock()
 	var packages []catalog.Package
 	for _, id := range ids {
-		status, err := c.client.Package(c.t.Context(), id, 0)
+		status, err := c.Client.Package(c.t.Context(), id, 0)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -119,21 +116,22 @@ func (c *cluster) uploaded() (bodies int, size int64) {
 	return len(uploads), size
 }
 
-func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// serve responds to every request, because it records what the node accepts.
+func (p *proxy) serve(w http.ResponseWriter, r *http.Request) bool {
 	c := p.cluster
 	p.waitWhileFrozen(c.t.Context())
 	if c.intercept != nil && c.intercept(p, w, r) {
-		return
+		return true
 	}
 	p.waitWhileFrozen(c.t.Context())
 	p.forward(w, r)
+	return true
 }
 
 // forward passes a request to the node, even if the agent has disconnected. If the body breaks off, the node receives its beginning.
 func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 	c := p.cluster
 	out := r.Clone(c.t.Context())
-	out.RequestURI, out.URL.Scheme, out.URL.Host = "", "http", c.addr
 	if r.ContentLength > 0 {
 		body, err := io.ReadAll(r.Body)
 		out.Body = io.NopCloser(bytes.NewReader(body))
@@ -146,7 +144,7 @@ func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 		query.Set("limit", "3") // so that small packages have several pages
 		out.URL.RawQuery = query.Encode()
 	}
-	resp, err := c.backend.RoundTrip(out)
+	resp, err := c.RoundTrip(out)
 	if err != nil {
 		w.WriteHeader(http.StatusBadGateway)
 		return
@@ -172,7 +170,7 @@ func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 func (c *cluster) forwardOpenResponse(w io.Writer, body io.Reader) {
 	var opened api.OpenResponse
 	if json.NewDecoder(body).Decode(&opened) != nil {
-		dropConnection()
+		realnode.DropConnection()
 	}
 	if !opened.Parts {
 		c.t.Error(`the response lacks "parts": true, which the API reference tells clients to check`)
@@ -225,9 +223,6 @@ func uploadOffset(r *http.Request) int64 {
 	return offset
 }
 
-// dropConnection ends a request without a response.
-func dropConnection() { panic(http.ErrAbortHandler) }
-
 // truncateBody makes the body of a request break off.
 func truncateBody(r *http.Request, after int64) {
 	r.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.Body, after), iotest.ErrReader(io.ErrUnexpectedEOF)))
@@ -239,14 +234,6 @@ func respondAsProxy(w http.ResponseWriter, r *http.Request, status int, body str
 	w.Header().Set("Location", "/maintenance")
 	w.WriteHeader(status)
 	io.WriteString(w, body)
-}
-
-// failAsNode sends a node's response for an error that is hard to provoke.
-func failAsNode(w http.ResponseWriter, err error) {
-	e := api.NewError(err, "n1")
-	w.Header().Set(api.HeaderNode, e.Node)
-	w.WriteHeader(e.Status)
-	json.NewEncoder(w).Encode(api.ErrorBody{Error: e})
 }
 
 // A freezer makes a server behave like a process after SIGSTOP: it accepts connections, but does not respond.
@@ -274,13 +261,14 @@ func (f *freezer) waitWhileFrozen(ctx context.Context) {
 	select {
 	case <-*resumed:
 	case <-ctx.Done():
-		dropConnection()
+		realnode.DropConnection()
 	}
 }
 
 var lastSymID atomic.Uint64
 
-// uniqueSym returns a Breakpad file of at least size bytes with a new debug ID. It compresses very well.
+// uniqueSym returns a Breakpad file of at least size bytes with a new debug ID. It compresses very well. Push only such files to
+// the shared node.
 func uniqueSym(name string, size int) []byte {
 	id := fmt.Appendf(nil, "F%031X", lastSymID.Add(1))
 	return bytes.Replace(sym(name, 0, size), bytes.Repeat([]byte("0"), len(id)), id, 1)

@@ -16,15 +16,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 )
 
 // dial returns real clients.
@@ -40,16 +39,6 @@ func dial(t *testing.T, urls ...string) []agent.Server {
 		list = append(list, c)
 	}
 	return list
-}
-
-// simulatedNode returns a fake cluster of one node and its client, for a test in virtual time.
-func simulatedNode(t *testing.T) (*agenttest.Cluster, []agent.Server) {
-	t.Helper()
-	network := new(memnet.Network)
-	c := agenttest.NewOn(t, 1, network.Listen)
-	servers := dial(t, c.URLs()...)
-	servers[0].(*api.Client).UseDialer(network.DialContext)
-	return c, servers
 }
 
 func config(paths ...string) agent.Config {
@@ -79,9 +68,9 @@ func codes(findings []catalog.Finding) []string {
 
 // TestExamplePush runs the example, which cannot run by itself because it needs a server.
 func TestExamplePush(t *testing.T) {
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	t.Setenv("SYMKEEP_SERVER", c.proxies[0].URL)
-	t.Setenv("SYMKEEP_TOKEN", c.requireToken(t))
+	t.Setenv("SYMKEEP_TOKEN", requireToken(t, c.Node))
 	t.Chdir(tree(t, map[string]string{"build/a.sym": string(uniqueSym("a", 0))}))
 	ExamplePush() // it ends the process unless the verdict is good
 	if bodies, _ := c.uploaded(); bodies != 1 {
@@ -92,7 +81,7 @@ func TestExamplePush(t *testing.T) {
 // A policy goes with the push.
 func TestPushPolicy(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	cfg := config(tree(t, map[string]string{"a.sym": "MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\n"}))
 	cfg.Policy = catalog.Policy{Allow: []string{"SYM-EMPTY"}}
 	r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
@@ -102,7 +91,7 @@ func TestPushPolicy(t *testing.T) {
 }
 
 func TestPushGood(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	files := map[string]string{"README.txt": "hi", "bin/copy.sym": ""}
 	for i := range 8 { // more than one page of files
 		files[fmt.Sprintf("bin/lib%d.sym", i)] = string(uniqueSym(fmt.Sprintf("lib%d", i), 1000))
@@ -171,10 +160,10 @@ func TestPushOutcomes(t *testing.T) {
 			api.Result{Verdict: catalog.Good, State: catalog.StateGood}, nil, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			n := sharedNode(t)
+			n := realnode.Shared(t)
 			if tt.fault != "" {
-				n = privateNode(t)
-				n.breakValidator(t, tt.fault)
+				n = realnode.Start(t)
+				n.BreakValidator(t, tt.fault)
 			}
 			c := newCluster(t, n, 1)
 			cfg := config(tree(t, tt.files))
@@ -197,7 +186,7 @@ func TestPushOutcomes(t *testing.T) {
 
 // TestPushTidies: the line ends of Windows are no part of a version.
 func TestPushTidies(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	cfg := config(tree(t, map[string]string{"b.sym": string(uniqueSym("foo", 0))}))
 	cfg.Product, cfg.Version, cfg.Comment, cfg.Labels = "app ", "1.2.3\r", "Fix it\r\n\r\nAt last\r\n", map[string]string{"branch": "main\r\n"}
 	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); err != nil {
@@ -214,7 +203,7 @@ func TestPushErrors(t *testing.T) {
 	dir := tree(t, map[string]string{"b.sym": string(uniqueSym("foo", 0))})
 	fail := func(status error) func(*proxy, http.ResponseWriter, *http.Request) bool {
 		return func(_ *proxy, w http.ResponseWriter, _ *http.Request) bool {
-			failAsNode(w, status)
+			realnode.Fail(w, status)
 			return true
 		}
 	}
@@ -235,7 +224,7 @@ func TestPushErrors(t *testing.T) {
 		{"no files", nil, func(c *agent.Config) { c.Paths = nil }, agent.ErrUsage, "no PATH"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := newCluster(t, sharedNode(t), 1)
+			c := newCluster(t, realnode.Shared(t), 1)
 			c.intercept = tt.intercept
 			cfg := config(dir)
 			cfg.Timeout = time.Second
@@ -255,14 +244,14 @@ func TestPushFailsOver(t *testing.T) {
 	t.Parallel()
 	for _, at := range []step{stepOpen, stepAnnounce, stepOffset, stepUpload, stepCommit, stepVerdict} {
 		t.Run(string(at), func(t *testing.T) {
-			c := newCluster(t, sharedNode(t), 3)
+			c := newCluster(t, realnode.Shared(t), 3)
 			var victim atomic.Pointer[proxy]
 			c.intercept = func(n *proxy, w http.ResponseWriter, r *http.Request) bool {
 				if stepOf(r) == at {
 					victim.CompareAndSwap(nil, n)
 				}
 				if victim.Load() == n {
-					dropConnection() // the connection drops; it never answers again
+					realnode.DropConnection() // the connection drops; it never answers again
 				}
 				return false
 			}
@@ -289,7 +278,7 @@ func TestPushFailsOver(t *testing.T) {
 func TestPushDeadServers(t *testing.T) {
 	t.Parallel()
 	dead := "http://127.0.0.1:" + freeport.Port(t)
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})
 	r, err := agent.Push(t.Context(), config(dir), dial(t, dead, c.proxies[0].URL), &events{})
 	if err != nil || r.Verdict != catalog.Good {
@@ -304,10 +293,10 @@ func TestPushDeadServers(t *testing.T) {
 
 func TestPushRefusesOtherCluster(t *testing.T) {
 	t.Parallel()
-	one, two := newCluster(t, sharedNode(t), 1), newCluster(t, privateNode(t), 1)
+	one, two := newCluster(t, realnode.Shared(t), 1), newCluster(t, realnode.Start(t), 1)
 	dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 0))})
 	_, err := agent.Push(t.Context(), config(dir), dial(t, one.proxies[0].URL, two.proxies[0].URL), &events{})
-	if !errors.Is(err, agent.ErrOtherCluster) || !strings.Contains(err.Error(), string(one.clusterID)) || !strings.Contains(err.Error(), string(two.clusterID)) {
+	if !errors.Is(err, agent.ErrOtherCluster) || !strings.Contains(err.Error(), string(one.ClusterID)) || !strings.Contains(err.Error(), string(two.ClusterID)) {
 		t.Errorf("Push = %v, want ErrOtherCluster with both ids", err)
 	}
 	n1, _ := one.uploaded()
@@ -319,7 +308,7 @@ func TestPushRefusesOtherCluster(t *testing.T) {
 
 // TestPushCommitLacks tells the agent that the cluster has a blob, which the commit then finds missing.
 func TestPushCommitLacks(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	var commits atomic.Int32
 	c.intercept = func(p *proxy, w http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) == stepCommit {
@@ -342,7 +331,7 @@ func TestPushCommitLacks(t *testing.T) {
 // which a client may ignore.
 func TestPushSameFileTogether(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	var started atomic.Int32
 	var gate freezer
 	gate.freeze()
@@ -378,7 +367,7 @@ func TestPushSameFileTogether(t *testing.T) {
 // TestPushInterrupted stops a push during its second upload; the same command
 // then sends what is missing.
 func TestPushInterrupted(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	large, small := uniqueSym("large", 500_000), uniqueSym("small", 200_000)
@@ -391,7 +380,7 @@ func TestPushInterrupted(t *testing.T) {
 			case <-ctx.Done():
 			}
 			cancel()
-			dropConnection()
+			realnode.DropConnection()
 		}
 		return false
 	}
@@ -402,8 +391,8 @@ func TestPushInterrupted(t *testing.T) {
 	if !errors.As(err, &stopped) || !errors.Is(err, context.Canceled) || stopped.Committed || stopped.Package != r.Package || stopped.Done != int64(len(large)) {
 		t.Fatalf("Push = %+v, %v, want an Interrupted that counts the large file alone", r, err)
 	}
-	eventually(t, "the catalog lists the large file", func() bool { // receipts are recorded in the background
-		_, complete, err := c.client.UploadOffset(t.Context(), r.Package, sha256.Sum256(large))
+	realnode.Eventually(t, "the catalog lists the large file", func() bool { // receipts are recorded in the background
+		_, complete, err := c.Client.UploadOffset(t.Context(), r.Package, sha256.Sum256(large))
 		return err == nil && complete
 	})
 	_, before := c.uploaded()
@@ -454,7 +443,7 @@ func TestPushInterruptedLate(t *testing.T) {
 		{"committing", "", true, "interrupted while committing package"},
 		{"committed", agent.EventCommitted, false, "is committed and will be validated"},
 	} {
-		c := newCluster(t, sharedNode(t), 1)
+		c := newCluster(t, realnode.Shared(t), 1)
 		ctx, cancel := context.WithCancel(t.Context())
 		c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 			if !tt.intercept || !strings.HasSuffix(r.URL.Path, "/commit") {
@@ -478,7 +467,7 @@ func TestPushInterruptedLate(t *testing.T) {
 func TestPushSeesChange(t *testing.T) {
 	then := time.Now().Add(-time.Hour)
 	for name, after := range map[string][]byte{"longer": uniqueSym("a", 5000), "as long and as old": uniqueSym("a", 1000)} {
-		c := newCluster(t, sharedNode(t), 1)
+		c := newCluster(t, realnode.Shared(t), 1)
 		dir := tree(t, map[string]string{"a.sym": string(uniqueSym("a", 1000))})
 		file := filepath.Join(dir, "a.sym")
 		os.Chtimes(file, then, then)
@@ -501,7 +490,7 @@ func TestPushSeesChange(t *testing.T) {
 
 // TestIgnoredMayGo removes an ignored file after the scan.
 func TestIgnoredMayGo(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	for name, run := range map[string]func(agent.Config, agent.Reporter) (api.Result, error){
 		"Check": func(cfg agent.Config, r agent.Reporter) (api.Result, error) { return agent.Check(t.Context(), cfg, r) },
 		"Push": func(cfg agent.Config, r agent.Reporter) (api.Result, error) {
@@ -521,10 +510,10 @@ func TestIgnoredMayGo(t *testing.T) {
 
 // TestPushPackageGone deletes the package before the agent has seen its verdict.
 func TestPushPackageGone(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	deletePackage := func() {
 		id := c.packages()[0].ID
-		eventually(t, "the package is deleted", func() bool { return c.client.Delete(t.Context(), id, api.DeleteRequest{By: "test"}) == nil })
+		realnode.Eventually(t, "the package is deleted", func() bool { return c.Client.Delete(t.Context(), id, api.DeleteRequest{By: "test"}) == nil })
 	}
 	_, err := agent.Push(t.Context(), symConfig(t, uniqueSym("a", 0)), c.servers(), stopper{agent.EventCommitted, deletePackage})
 	if err == nil || !strings.Contains(err.Error(), "is trashed, so there is no verdict") {
@@ -533,13 +522,19 @@ func TestPushPackageGone(t *testing.T) {
 }
 
 func TestPushOverdue(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c, servers := simulatedNode(t)
-		c.Judge = func(catalog.Package) catalog.State { return catalog.StateCommitted }
+	memnet.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, realnode.Simulate(t), 1)
+		c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
+			if stepOf(r) != stepVerdict {
+				return false
+			}
+			time.Sleep(100 * time.Millisecond)
+			realnode.Rewrite(c.Node, w, r, func(status *api.PackageStatus) { status.State = catalog.StateCommitted })
+			return true
+		}
 		cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))}))
 		cfg.Timeout = time.Second
-		r, err := agent.Push(t.Context(), cfg, servers, &events{})
+		r, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 		if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "no verdict") || r.Package == "" {
 			t.Errorf("Push = %+v, %v, want ErrUnavailable about the package", r, err)
 		}
@@ -548,24 +543,24 @@ func TestPushOverdue(t *testing.T) {
 
 // TestPushKnown loses all servers once the package is committed: what is known of it is told.
 func TestPushKnown(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := realnode.Simulate(t)
 		dir := tree(t, map[string]string{"a.sym": string(sym("a", 1, 0))})
 		for _, tt := range []struct{ at, text string }{
 			{"", "is committed, but its verdict could not be retrieved (see `symkeep package show "},
 			{"/files", "is good, but its findings could not be retrieved (see `symkeep package show "},
 		} {
-			c, servers := simulatedNode(t)
-			c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+			c := newCluster(t, n, 1)
+			c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 				lost := r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/api/v1/packages/") && strings.HasSuffix(r.URL.Path, tt.at)
 				if lost {
-					n.Fail(w, fmt.Errorf("no leader: %w", catalog.ErrUnavailable))
+					realnode.Fail(w, fmt.Errorf("no leader: %w", catalog.ErrUnavailable))
 				}
 				return lost
 			}
 			cfg := config(dir)
-			cfg.Timeout = time.Second
-			_, err := agent.Push(t.Context(), cfg, servers, &events{})
+			cfg.Timeout = 10 * time.Second
+			_, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), tt.text) {
 				t.Errorf("Push without answers to GET %q = %v, want ErrUnavailable, %q", tt.at, err, tt.text)
 			}
@@ -606,8 +601,8 @@ func TestCheck(t *testing.T) {
 // TestPushToken: every request of a push comes with the token.
 func TestPushToken(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, privateNode(t), 1)
-	secret := c.requireToken(t)
+	c := newCluster(t, realnode.Start(t), 1)
+	secret := requireToken(t, c.Node)
 	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
 	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); !agent.IsRefused(err) || !strings.Contains(err.Error(), "SYMKEEP_TOKEN") {
 		t.Errorf("Push without a token = %v, want a refusal that names SYMKEEP_TOKEN", err)

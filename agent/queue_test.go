@@ -8,34 +8,34 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/validate"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestQueueIsProgress keeps a package in the queue for ten ticks, which is five times the timeout.
 func TestQueueIsProgress(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		name  string
-		queue func(tick int) api.QueueProgress
-		want  error
-	}{
-		{"packages leave", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 10 - tick} }, nil},
-		{"a large package advances", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 3, Checked: tick} }, nil},
-		{"stalled", func(int) api.QueueProgress { return api.QueueProgress{Ahead: 3} }, catalog.ErrUnavailable},
-		{"restarts forever", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 3, Checked: tick % 2} }, catalog.ErrUnavailable},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c, servers := simulatedNode(t)
-			cfg := symConfig(t, sym("a", 1, 0))
+	memnet.Simulate(t, func(t *testing.T) {
+		n := realnode.Simulate(t)
+		for _, tt := range []struct {
+			name  string
+			queue func(tick int) api.QueueProgress
+			want  error
+		}{
+			{"packages leave", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 10 - tick} }, nil},
+			{"a large package advances", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 3, Checked: tick} }, nil},
+			{"stalled", func(int) api.QueueProgress { return api.QueueProgress{Ahead: 3} }, catalog.ErrUnavailable},
+			{"restarts forever", func(tick int) api.QueueProgress { return api.QueueProgress{Ahead: 3, Checked: tick % 2} }, catalog.ErrUnavailable},
+		} {
+			c := newCluster(t, n, 1)
+			cfg := symConfig(t, uniqueSym("a", 0))
 			start := time.Now()
-			c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+			c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 				tick := int(time.Since(start) / (cfg.Timeout / 2))
 				if stepOf(r) != stepVerdict || tick >= 10 {
 					return false
@@ -45,23 +45,23 @@ func TestQueueIsProgress(t *testing.T) {
 				return true
 			}
 			var log strings.Builder
-			_, err := agent.Push(t.Context(), cfg, servers, agent.NewLines(&log, time.Now))
+			_, err := agent.Push(t.Context(), cfg, c.servers(), agent.NewLines(&log, time.Now))
 			if !errors.Is(err, tt.want) {
 				t.Errorf("%s: Push = %v, want %v", tt.name, err, tt.want)
 			}
 			if !strings.Contains(log.String(), "validating: queued behind 3 earlier packages") {
 				t.Errorf("%s: the log does not show the position in the queue:\n%s", tt.name, &log)
 			}
-		})
-	}
+		}
+	})
 }
 
 // TestFailFastBehindEarlierPush pushes a stripped program while its debug file awaits its verdict. The local check must leave the
 // decision to the cluster, unless the pending package belongs to another product.
 func TestFailFastBehindEarlierPush(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, privateNode(t), 1)
-	c.breakValidator(t, "hang")
+	c := newCluster(t, realnode.Start(t), 1)
+	c.BreakValidator(t, "hang")
 	debug := config(tree(t, map[string]string{"symbols.debug": fixture(t, "tiny.debug")}))
 	debug.NoWait = true
 	if _, err := agent.Push(t.Context(), debug, c.servers(), &events{}); err != nil {
@@ -70,7 +70,7 @@ func TestFailFastBehindEarlierPush(t *testing.T) {
 
 	program := config(tree(t, map[string]string{"tiny": fixture(t, "tiny.stripped")}))
 	program.FailFast, program.Policy = true, catalog.Policy{Deny: []string{validate.CodeNoLines}}
-	program.Token = c.requireToken(t)
+	program.Token = requireToken(t, c.Node)
 	other := program
 	other.Product = "other"
 	r, err := agent.Push(t.Context(), other, c.servers(), &events{})
@@ -95,7 +95,7 @@ func TestFailFastBehindEarlierPush(t *testing.T) {
 // TestNamedBuildSystemFileBehindEarlierPush expects that a pending package does not excuse a file that only the agent checks.
 func TestNamedBuildSystemFileBehindEarlierPush(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	const library = "_deps/audio-src/tiny"
 	dir := tree(t, map[string]string{"app.sym": string(uniqueSym("app", 0)), library: fixture(t, "tiny.stripped")})
 	cfg := config(dir, filepath.Join(dir, library))
@@ -106,7 +106,7 @@ func TestNamedBuildSystemFileBehindEarlierPush(t *testing.T) {
 		t.Fatalf("Push to an idle cluster = %+v, %v, want it to fail", r, err)
 	}
 
-	c.breakValidator(t, "hang")
+	c.BreakValidator(t, "hang")
 	earlier := symConfig(t, uniqueSym("earlier", 0))
 	earlier.NoWait = true
 	if _, err := agent.Push(t.Context(), earlier, c.servers(), &events{}); err != nil {

@@ -3,13 +3,15 @@ package agent_test
 import (
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestSkipIgnored expects a digest for an ignored file only by default. The property list of an empty bundle is pushed, so it
@@ -19,7 +21,7 @@ func TestSkipIgnored(t *testing.T) {
 	for _, skip := range []bool{false, true} {
 		cfg := config(tree(t, files))
 		cfg.SkipIgnored = skip
-		r, err := agent.Push(t.Context(), cfg, newCluster(t, sharedNode(t), 1).servers(), &events{})
+		r, err := agent.Push(t.Context(), cfg, newCluster(t, realnode.Shared(t), 1).servers(), &events{})
 		if err != nil || len(r.Files) != len(files) {
 			t.Fatalf("Push = %+v, %v, want all files", r, err)
 		}
@@ -49,20 +51,23 @@ func (s slowCommit) Commit(ctx context.Context, id catalog.PackageID, r api.Comm
 // TestEarlyErrors pushes a good and a faulty file. The check on this machine finds the error only if that file is new, and if the
 // push is slow.
 func TestEarlyErrors(t *testing.T) {
-	files := map[string]string{"good.sym": string(sym("a", 1, 0)), "page.pdb": "<html>login</html>"}
-	for _, tt := range []struct {
-		known string
-		delay time.Duration
-		want  int
-	}{{"good.sym", 3 * time.Second, 1}, {"page.pdb", 3 * time.Second, 0}, {"good.sym", time.Second, 0}} {
-		synctest.Test(t, func(t *testing.T) {
-			c, servers := simulatedNode(t)
-			c.Put([]byte(files[tt.known]))
+	memnet.Simulate(t, func(t *testing.T) {
+		n := realnode.Simulate(t)
+		for i, tt := range []struct {
+			known string
+			delay time.Duration
+			want  int
+		}{{"good.sym", 3 * time.Second, 1}, {"page.pdb", 3 * time.Second, 0}, {"good.sym", time.Second, 0}} {
+			files := map[string]string{"good.sym": string(uniqueSym("a", 0)), "page.pdb": fmt.Sprintf("<html>login %d</html>", i)}
+			earlier := config(tree(t, map[string]string{tt.known: files[tt.known]}))
+			if _, err := agent.Push(t.Context(), earlier, []agent.Server{n.Client}, &events{}); err != nil {
+				t.Fatal(err)
+			}
 			var told events
-			r, err := agent.Push(t.Context(), config(tree(t, files)), []agent.Server{slowCommit{servers[0], tt.delay}}, &told)
+			r, err := agent.Push(t.Context(), config(tree(t, files)), []agent.Server{slowCommit{n.Client, tt.delay}}, &told)
 			if got := len(told.of(agent.EventFound)); err != nil || r.Verdict != catalog.Failed || got != tt.want {
 				t.Errorf("%+v: Push = %s, %v with %d early reports, want failed", tt, r.Verdict, err, got)
 			}
-		})
-	}
+		}
+	})
 }

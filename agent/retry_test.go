@@ -13,15 +13,16 @@ import (
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestPushSurvivesProxyErrors has a proxy respond in place of the node for three rounds, at each step after the package is open.
 func TestPushSurvivesProxyErrors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	faults := map[step]*struct {
 		status, times int
 		requests      atomic.Int32
@@ -48,38 +49,37 @@ func TestPushSurvivesProxyErrors(t *testing.T) {
 
 // TestProxyErrorsUntilTimeout measures in virtual time how long and how often a commit is retried.
 func TestProxyErrorsUntilTimeout(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		status int
-		body   string
-	}{
-		{200, "<html>"}, {200, `{"maintenance": true}`}, {307, ""}, {400, ""}, {403, ""}, {404, ""}, {409, ""}, {500, ""}, {522, ""},
-		{500, `{"error": {"code": "internal", "message": "gateway"}}`},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c, servers := simulatedNode(t)
+	memnet.Simulate(t, func(t *testing.T) {
+		n := realnode.Simulate(t)
+		for _, tt := range []struct {
+			status int
+			body   string
+		}{
+			{200, "<html>"}, {200, `{"maintenance": true}`}, {307, ""}, {400, ""}, {403, ""}, {404, ""}, {409, ""}, {500, ""}, {522, ""},
+			{500, `{"error": {"code": "internal", "message": "gateway"}}`},
+		} {
+			c := newCluster(t, n, 1)
 			var requests atomic.Int32
-			c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+			c.intercept = func(_ *proxy, w http.ResponseWriter, r *http.Request) bool {
 				if stepOf(r) != stepCommit {
 					return false
 				}
 				requests.Add(1)
-				clear(w.Header())
 				respondAsProxy(w, r, tt.status, tt.body)
 				return true
 			}
-			cfg := symConfig(t, sym("a", 1, 0))
+			cfg := symConfig(t, uniqueSym("a", 0))
 			cfg.NoWait = true
 			start := time.Now()
-			_, err := agent.Push(t.Context(), cfg, servers, &events{})
+			_, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
 			if !errors.Is(err, catalog.ErrUnavailable) || strings.Contains(err.Error(), "--server address") {
 				t.Errorf("%v: Push = %v, want ErrUnavailable that does not blame the address", tt, err)
 			}
 			if took := time.Since(start); took != cfg.Timeout || requests.Load() > 32 {
 				t.Errorf("%v: %d requests in %s, want at most 32 in %s", tt, requests.Load(), took, cfg.Timeout)
 			}
-		})
-	}
+		}
+	})
 }
 
 // TestGivesUpAfterOpen is TestGivesUp for a package that is already open.
@@ -134,7 +134,7 @@ func TestProgressResetsBackoff(t *testing.T) {
 
 // TestNodeRejectionIsFinal makes the real node reject a commit.
 func TestNodeRejectionIsFinal(t *testing.T) {
-	c := newCluster(t, sharedNode(t), 1)
+	c := newCluster(t, realnode.Shared(t), 1)
 	var commits atomic.Int32
 	c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 		if stepOf(r) == stepCommit {

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/node/nodetest/realnode"
 )
 
 // pushIndexed pushes a PDB with a source index, after it has appended a text to the PDB. It also returns the path of the PDB. The
@@ -23,7 +24,7 @@ func pushIndexed(t *testing.T, source, appended string) (api.Result, string) {
 	dir := tree(t, map[string]string{"app.pdb": string(pdb) + appended})
 	cfg := config(dir)
 	cfg.Sources = &agent.Sources{Index: "http://symbols", Roots: []agent.SourceRoot{{From: ".", To: tree(t, map[string]string{"src/" + source: "int x;\n"})}}}
-	r, err := agent.Push(t.Context(), cfg, newCluster(t, privateNode(t), 1).servers(), &events{})
+	r, err := agent.Push(t.Context(), cfg, newCluster(t, realnode.Start(t), 1).servers(), &events{})
 	if err != nil || len(r.Files) != 2 {
 		t.Fatalf("Push = %+v, %v, want a PDB and its source file", r, err)
 	}

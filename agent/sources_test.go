@@ -11,6 +11,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 )
 
 // tinyLayout has the functions of tiny.c at the lines that the fixtures record. The texts below differ only after them.
@@ -138,7 +139,7 @@ func TestSourcesOfCommonFile(t *testing.T) {
 }
 
 func TestPushSources(t *testing.T) {
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	dir := tree(t, map[string]string{"tiny.c": tinyOne})
 	cfg := config(tree(t, map[string]string{"tiny.so": library(t, "/src")}))
 	cfg.Sources = &agent.Sources{Roots: []agent.SourceRoot{{From: "/src", To: dir}}}
@@ -156,7 +157,7 @@ func TestPushSources(t *testing.T) {
 
 // TestNoSourceAtAll wants the gate to hold where a mistyped root finds nothing.
 func TestNoSourceAtAll(t *testing.T) {
-	c := newCluster(t, privateNode(t), 1)
+	c := newCluster(t, realnode.Start(t), 1)
 	deny, wrong := catalog.Policy{Deny: []string{"GEN-NOSOURCE"}}, &agent.Sources{Roots: []agent.SourceRoot{{From: "/src", To: t.TempDir()}}}
 	for _, tt := range []struct {
 		name        string

@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 )
 
 // A sleeper is a server whose signs of life are scripted.
@@ -187,7 +188,7 @@ func TestPushStopped(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s after %d bytes", tt.at, tt.read), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, sharedNode(t), 2)
+			c := newCluster(t, realnode.Shared(t), 2)
 			var victim atomic.Pointer[proxy]
 			c.intercept = func(n *proxy, _ http.ResponseWriter, r *http.Request) bool {
 				if r.URL.Path == "/livez" {
@@ -260,12 +261,11 @@ func TestPushStoppedAlone(t *testing.T) {
 		{"for good", 1 << 20, catalog.ErrUnavailable},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				c, servers := simulatedNode(t)
+			memnet.Simulate(t, func(t *testing.T) {
+				c := newCluster(t, realnode.Simulate(t), 1)
 				var once sync.Once
 				var frozen freezer
-				c.Intercept = func(_ *agenttest.Node, _ http.ResponseWriter, r *http.Request) bool {
+				c.intercept = func(_ *proxy, _ http.ResponseWriter, r *http.Request) bool {
 					if strings.HasSuffix(r.URL.Path, "/commit") {
 						once.Do(frozen.freeze)
 					}
@@ -280,7 +280,7 @@ func TestPushStoppedAlone(t *testing.T) {
 				var left atomic.Int32
 				left.Store(tt.retries)
 				begun := time.Now()
-				r, err := agent.Push(t.Context(), cfg, servers, resumer{&frozen, &left})
+				r, err := agent.Push(t.Context(), cfg, c.servers(), resumer{&frozen, &left})
 				took := time.Since(begun)
 				if !errors.Is(err, tt.is) || tt.is == nil && r.Verdict != catalog.Good || tt.is != nil && took < cfg.Timeout {
 					t.Errorf("Push = %+v, %v after %v, want %v", r, err, took, tt.is)
@@ -288,7 +288,7 @@ func TestPushStoppedAlone(t *testing.T) {
 				if tt.is != nil && !strings.Contains(fmt.Sprint(err), "stopped responding") {
 					t.Errorf("Push = %v, want to hear of no sign of life", err)
 				}
-				if n := len(c.Packages()); n != 1 {
+				if n := len(c.Packages(t)); n != 1 {
 					t.Errorf("%d packages were opened, want 1", n)
 				}
 			})

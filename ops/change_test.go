@@ -2,7 +2,6 @@ package ops_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/ops"
@@ -20,17 +18,16 @@ import (
 func TestDeleteSaysWhatIsLost(t *testing.T) {
 	const id, loss = "01JD3Z8QGQ4T6V2W8XN5RAYE7B", "app 1.0, loses app.debug"
 	var changed atomic.Bool
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		if strings.HasSuffix(r.URL.Path, "/plan") {
-			return json.NewEncoder(w).Encode(api.PackagesPlan{Packages: []catalog.PackageID{id}, Harmed: 1,
-				Losses: []api.Loss{{Package: "01JD3Z8QGQ4T6V2W8XN5RAYE7C", Product: "app", Version: "1.0", File: "app.debug", From: id}}}) == nil
+			return api.PackagesPlan{Packages: []catalog.PackageID{id}, Harmed: 1,
+				Losses: []api.Loss{{Package: "01JD3Z8QGQ4T6V2W8XN5RAYE7C", Product: "app", Version: "1.0", File: "app.debug", From: id}}}
 		}
 		if r.Method == http.MethodPost {
 			changed.Store(true)
 		}
-		return json.NewEncoder(w).Encode(api.PackageStatus{}) == nil
-	}
+		return api.PackageStatus{}
+	})
 	for _, tt := range []struct {
 		args     string
 		terminal io.Reader
@@ -49,7 +46,7 @@ func TestDeleteSaysWhatIsLost(t *testing.T) {
 		var stderr bytes.Buffer
 		changed.Store(false)
 		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: &stderr, Terminal: tt.terminal, Now: time.Now})
-		root.SetArgs(strings.Fields("package " + tt.args + " --server " + c.Nodes[0].URL))
+		root.SetArgs(strings.Fields("package " + tt.args + " --server " + url))
 		err := root.ExecuteContext(t.Context())
 		if changed.Load() != tt.changes || (err == nil) != tt.changes || !strings.Contains(stderr.String(), tt.says) {
 			t.Errorf("%s = %v, changed: %t\n%s\nwant a change: %t, and %q", tt.args, err, changed.Load(), &stderr, tt.changes, tt.says)
@@ -60,13 +57,12 @@ func TestDeleteSaysWhatIsLost(t *testing.T) {
 // TestSkippedPurgeStatus expects a failure only from purges whose user believes that every match is erased.
 func TestSkippedPurgeStatus(t *testing.T) {
 	kept := catalog.Package{ID: "01JD3Z8QGQ4T6V2W8XN5RAYE7B", Product: "app", Version: "1.0", State: catalog.StateGood, Pin: "kept because game 1.0 ships it"}
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		if r.Method == http.MethodGet {
-			return json.NewEncoder(w).Encode(api.PackagesPage{Packages: []catalog.Package{kept}}) == nil
+			return api.PackagesPage{Packages: []catalog.Package{kept}}
 		}
-		return json.NewEncoder(w).Encode(api.PackagesPlan{Pinned: 1, Kept: []catalog.Package{kept}}) == nil
-	}
+		return api.PackagesPlan{Pinned: 1, Kept: []catalog.Package{kept}}
+	})
 	for args, want := range map[string]int{
 		"purge app v1.0":                             ops.ExitFailure,
 		"purge --product app":                        ops.ExitFailure,
@@ -81,7 +77,7 @@ func TestSkippedPurgeStatus(t *testing.T) {
 	} {
 		var stderr bytes.Buffer
 		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: &stderr, Now: time.Now})
-		root.SetArgs(strings.Fields("package " + args + " --yes --server " + c.Nodes[0].URL))
+		root.SetArgs(strings.Fields("package " + args + " --yes --server " + url))
 		status := ops.ExitCode(root.ExecuteContext(t.Context()))
 		if status != want || !strings.Contains(stderr.String(), kept.Pin) {
 			t.Errorf("%s = exit status %d, want %d and the reason:\n%s", args, status, want, &stderr)
@@ -96,13 +92,12 @@ func TestSkippedPurgeStatus(t *testing.T) {
 func TestChangesMentionSideEffects(t *testing.T) {
 	const id = "01JD3Z8QGQ4T6V2W8XN5RAYE7B"
 	pinned := catalog.Package{ID: id, Pin: "pinned by its restore"}
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		if strings.HasSuffix(r.URL.Path, "/plan") {
-			return json.NewEncoder(w).Encode(api.PackagesPlan{Packages: []catalog.PackageID{id}, Shared: 2048, Pinned: 1}) == nil
+			return api.PackagesPlan{Packages: []catalog.PackageID{id}, Shared: 2048, Pinned: 1}
 		}
-		return json.NewEncoder(w).Encode(api.PackageStatus{Package: pinned}) == nil
-	}
+		return api.PackageStatus{Package: pinned}
+	})
 	for args, want := range map[string]string{
 		"purge " + id:                "2.0 KiB",
 		"undelete " + id:             pinned.Pin,
@@ -110,7 +105,7 @@ func TestChangesMentionSideEffects(t *testing.T) {
 	} {
 		var stderr bytes.Buffer
 		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: &stderr, Now: time.Now})
-		root.SetArgs(strings.Fields("package " + args + " --server " + c.Nodes[0].URL))
+		root.SetArgs(strings.Fields("package " + args + " --server " + url))
 		err := root.ExecuteContext(t.Context())
 		if got := strings.Join(strings.Fields(stderr.String()), " "); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s = %v, want it to mention %q:\n%s", args, err, want, &stderr)

@@ -2,14 +2,12 @@ package ops_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -44,15 +42,14 @@ func TestMissing(t *testing.T) {
 		{"ignore --remove a.pdb", `{"remove":["a.pdb"]}`, nothing, "no names are ignored\n", ""},
 	} {
 		asked := ""
-		c := agenttest.New(t, 1)
-		c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+		url := respondWith(t, func(r *http.Request) any {
 			body, _ := io.ReadAll(r.Body)
 			asked = r.URL.RawQuery + string(body)
-			return json.NewEncoder(w).Encode(tt.answer) == nil
-		}
+			return tt.answer
+		})
 		var stdout, stderr bytes.Buffer
 		root := newRoot(ops.Env{Stdout: &stdout, Stderr: &stderr, Now: func() time.Time { return at }})
-		root.SetArgs(append(strings.Fields("missing "+tt.args), "--server", c.Nodes[0].URL))
+		root.SetArgs(append(strings.Fields("missing "+tt.args), "--server", url))
 		err := root.ExecuteContext(t.Context())
 		if err != nil || asked != tt.asked || stdout.String() != tt.want || stderr.String() != tt.stderr {
 			t.Errorf("missing %s asked %s, %v\n%s%s\nwant %s\n%s%s", tt.args, asked, err, &stdout, &stderr, tt.asked, tt.want, tt.stderr)
@@ -75,17 +72,16 @@ func TestMissingOnTerminal(t *testing.T) {
 		{Module: "old", Role: api.KeyDebug, Own: true, Answer: api.AnswerDeleted},
 		{ID: buildID, Role: api.KeyDebug, Answer: api.AnswerNeverSeen},
 	}}
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
-		return json.NewEncoder(w).Encode(answer) == nil
-	}
+	url := respondWith(t, func(*http.Request) any {
+		return answer
+	})
 	for columns, wanted := range map[int][]string{
 		120: {"the binary was pushed, but not its debug info (shop 1.2)\n", "deleted\n", "no symbols uploaded\n"},
 		80:  {buildID},
 	} {
 		var out bytes.Buffer
 		root := newRoot(ops.Env{Stdout: render.Terminal{Writer: &out, Columns: columns}, Stderr: io.Discard, Now: time.Now})
-		root.SetArgs([]string{"missing", "--server", c.Nodes[0].URL})
+		root.SetArgs([]string{"missing", "--server", url})
 		if err := root.ExecuteContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}

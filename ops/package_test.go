@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/ops"
@@ -18,8 +17,7 @@ import (
 // TestPackageLost: files that only nodes which are away hold show in the list of packages and in the package.
 func TestPackageLost(t *testing.T) {
 	const lost, kept = "01JD3Z8QGQ4T6V2W8XN5RAYE7B", "01JD3Z8QGQ4T6V2W8XN5RAYE7A"
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		pkg := catalog.Package{ID: lost, State: catalog.StateGood, Files: 2}
 		files := []catalog.File{{Path: "bin/here", SHA256: catalog.Digest{1}}, {No: 1, Path: "bin/gone", SHA256: catalog.Digest{2}}}
 		var v any = api.PackageStatus{Package: pkg}
@@ -40,8 +38,8 @@ func TestPackageLost(t *testing.T) {
 			states := []api.BlobState{{Packed: catalog.Packed{Size: 1}, Holders: []catalog.NodeID{"a", "b"}}, {Packed: catalog.Packed{Size: 1}, Holders: []catalog.NodeID{"b"}}}
 			v = api.BlobsResponse{Blobs: states[:len(asked.Digests)]}
 		}
-		return json.NewEncoder(w).Encode(v) == nil
-	}
+		return v
+	})
 	for _, tt := range []struct {
 		args       []string
 		want, wont string
@@ -52,7 +50,7 @@ func TestPackageLost(t *testing.T) {
 	} {
 		var stdout bytes.Buffer
 		root := newRoot(ops.Env{Stdout: &stdout, Stderr: io.Discard, Now: time.Now})
-		root.SetArgs(append(tt.args, "--server", c.Nodes[0].URL))
+		root.SetArgs(append(tt.args, "--server", url))
 		err := root.ExecuteContext(t.Context())
 		if got := stdout.String(); err != nil || !strings.Contains(got, tt.want) || tt.wont != "" && strings.Contains(got, tt.wont) {
 			t.Errorf("%q = %v\n%s\nwant %q, not %q", tt.args, err, got, tt.want, tt.wont)
@@ -63,17 +61,16 @@ func TestPackageLost(t *testing.T) {
 // TestPackageListEmptyPage: a page without packages is not the last one: servers look at so
 // many for each.
 func TestPackageListEmptyPage(t *testing.T) {
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		page := api.PackagesPage{Next: "01JD3Z8QGQ4T6V2W8XN5RAYE7B"}
 		if r.URL.Query().Get("before") == page.Next {
 			page = api.PackagesPage{Packages: []catalog.Package{{ID: "01JD3Z8QGQ4T6V2W8XN5RAYE7A", State: catalog.StateGood}}}
 		}
-		return json.NewEncoder(w).Encode(page) == nil
-	}
+		return page
+	})
 	var stdout bytes.Buffer
 	root := newRoot(ops.Env{Stdout: &stdout, Stderr: io.Discard, Now: time.Now})
-	root.SetArgs([]string{"package", "list", "--label", "branch=main", "--server", c.Nodes[0].URL})
+	root.SetArgs([]string{"package", "list", "--label", "branch=main", "--server", url})
 	if err := root.ExecuteContext(t.Context()); err != nil || !strings.Contains(stdout.String(), "01JD3Z8QGQ4T6V2W8XN5RAYE7A") {
 		t.Errorf("it prints %q, %v, want the package of the second page", stdout.String(), err)
 	}

@@ -2,14 +2,15 @@ package ops_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/ops"
 	"symkeep/ops/cluster"
@@ -21,6 +22,16 @@ func newRoot(env ops.Env) *cobra.Command {
 	root.AddCommand(cluster.Command(env))
 	root.SilenceErrors, root.SilenceUsage = true, true
 	return root
+}
+
+// respondWith starts a server that gives fixed responses, for a test of what a command sends or prints. It returns the URL.
+func respondWith(t *testing.T, response func(*http.Request) any) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderNode, "n1")
+		json.NewEncoder(w).Encode(response(r))
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // needed are arguments that a command cannot do without, by its path.
@@ -70,11 +81,13 @@ var needed = map[string][]string{
 // Every command that asks a server ends with 5 when it is refused, at once and
 // without a word on standard output.
 func TestRefused(t *testing.T) {
-	c := agenttest.New(t, 1)
-	c.Intercept = func(n *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
-		n.Fail(w, api.ErrRefused)
-		return true
-	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		refusal := api.NewError(api.ErrRefused, "n1")
+		w.Header().Set(api.HeaderNode, refusal.Node)
+		w.WriteHeader(refusal.Status)
+		json.NewEncoder(w).Encode(api.ErrorBody{Error: refusal})
+	}))
+	defer server.Close()
 	var visit func(c *cobra.Command, f func(path string))
 	visit = func(c *cobra.Command, f func(path string)) {
 		if c.Flags().Lookup("server") != nil {
@@ -93,7 +106,7 @@ func TestRefused(t *testing.T) {
 		seen++
 		var stdout, stderr bytes.Buffer
 		root := newRoot(ops.Env{Stdout: &stdout, Stderr: &stderr, Now: time.Now})
-		root.SetArgs(append(append(strings.Fields(path)[1:], args...), "--server", c.Nodes[0].URL, "--json"))
+		root.SetArgs(append(append(strings.Fields(path)[1:], args...), "--server", server.URL, "--json"))
 		err := root.ExecuteContext(t.Context())
 		if code := ops.ExitCode(err); code != ops.ExitRefused || stdout.Len() > 0 {
 			t.Errorf("%s: exit status %d (%v), standard output %q, want %d and nothing", path, code, err, stdout.String(), ops.ExitRefused)

@@ -36,6 +36,7 @@ type Servers struct {
 	loginErr error // why it could not be read
 
 	first *atomic.Pointer[answering] // shared by copies
+	dial  api.DialFunc               // nil except in tests
 
 	keeps bool          // see KeepConnections
 	kept  []*api.Client // nil until the first request
@@ -107,6 +108,9 @@ func (s *Servers) FallBackToNode(dataDir string) {
 // AllowDebuggerToken lets a command that uses only the routes for debuggers log in as they do: with a token for debuggers, which
 // may also end the URL.
 func (s *Servers) AllowDebuggerToken() { s.debugger = true }
+
+// UseDialer makes the clients open their connections with dial. Tests in virtual time need it.
+func (s *Servers) UseDialer(dial api.DialFunc) { s.dial = dial }
 
 // Given returns how many URLs --server or the login names.
 func (s *Servers) Given() int { return len(s.urls) }
@@ -193,6 +197,9 @@ func (s *Servers) client(server, token, authority string) (*api.Client, error) {
 	c, err := api.NewClient(server)
 	if err != nil {
 		return nil, err
+	}
+	if s.dial != nil {
+		c.UseDialer(s.dial)
 	}
 	if s.login.covers(server) {
 		token, authority = cmp.Or(token, s.login.Token), cmp.Or(authority, s.login.Authority)

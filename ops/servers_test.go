@@ -1,40 +1,20 @@
 package ops_test
 
 import (
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/pflag"
 	"golang.org/x/text/encoding/unicode"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
-	"symkeep/internal/testenv/fulltest"
 	"symkeep/ops"
 )
-
-// TestHungServer: a server that hangs costs a command a second, whether it reads or changes something.
-func TestHungServer(t *testing.T) {
-	t.Parallel()
-	hangs := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
-	defer hangs.Close()
-	c := agenttest.New(t, 3)
-	for _, args := range [][]string{{"cluster", "status"}, {"cluster", "repl", "pause"}} {
-		root := newRoot(ops.Env{Stdout: io.Discard, Stderr: io.Discard, Now: time.Now})
-		root.SetArgs(append(args, "--server", hangs.URL+","+c.Nodes[0].URL))
-		begun := time.Now()
-		if err := root.ExecuteContext(t.Context()); err != nil || fulltest.TooSlow(time.Since(begun), 3*time.Second) {
-			t.Errorf("%q beside a server that hangs = %v after %s, want success within 3s", args, err, time.Since(begun))
-		}
-	}
-}
 
 // TestTokenFile: a token works however it was saved, and a wrong one is found before any request.
 func TestTokenFile(t *testing.T) {

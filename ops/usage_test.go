@@ -2,13 +2,11 @@ package ops_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/ops"
 )
@@ -45,13 +43,12 @@ no response from n4
 		{"--per year", ""},
 		{"--limit -1", ""},
 	} {
-		c := agenttest.New(t, 1)
-		c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, _ *http.Request) bool {
-			return json.NewEncoder(w).Encode(answer) == nil
-		}
+		url := respondWith(t, func(*http.Request) any {
+			return answer
+		})
 		var stdout bytes.Buffer
 		root := newRoot(ops.Env{Stdout: &stdout, Now: func() time.Time { return now }})
-		root.SetArgs(append(strings.Fields("usage "+tt.args), "--server", c.Nodes[0].URL))
+		root.SetArgs(append(strings.Fields("usage "+tt.args), "--server", url))
 		err := root.ExecuteContext(t.Context())
 		if (err == nil) != (tt.want != "") || stdout.String() != tt.want {
 			t.Errorf("usage %s: %v\n%s\nwant\n%s", tt.args, err, &stdout, tt.want)

@@ -3,24 +3,21 @@ package main
 import (
 	"bytes"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"symkeep/agent/agenttest"
+	"symkeep/node/nodetest/realnode"
 )
 
 func TestCompletion(t *testing.T) {
 	t.Parallel()
-	c, sym := agenttest.New(t, 2), filepath.Join(t.TempDir(), "a.sym")
-	if err := os.WriteFile(sym, []byte("MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\nFUNC 1000 10 0 main\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	n, dir := realnode.Start(t), t.TempDir()
+	sym := filepath.Join(dir, writeSym(t, dir))
 	symkeep := func(line string) string {
 		var out bytes.Buffer
 		lookup := func(name string) (string, bool) {
-			return map[string]string{"SYMKEEP_SERVER": c.Nodes[0].URL}[name], true
+			return map[string]string{"SYMKEEP_SERVER": n.URL}[name], true
 		}
 		if status := run(t.Context(), strings.Split(line, " "), &out, io.Discard, lookup); status != 0 {
 			t.Errorf("%s: exit status %d, want 0", line, status)
@@ -31,7 +28,7 @@ func TestCompletion(t *testing.T) {
 		symkeep("push --product " + build + " " + sym)
 	}
 	symkeep("token create --role reader prometheus")
-	id := string(c.Packages()[0].ID)
+	id := string(n.Packages(t)[0].ID)
 	const values, files = ":36\n", ":0\n" // what cobra tells the shell in the last line
 	for line, want := range map[string]string{
 		"package show " + id:                                   id + "\tshop 1, good\n" + values,
@@ -43,7 +40,7 @@ func TestCompletion(t *testing.T) {
 		"token create --role p":                                "push-only\npusher\n" + values,
 		"token revoke ":                                        "prometheus\treader\n" + values,
 		"cluster access --api ":                                "open\ntoken\n" + values,
-		"cluster drain n2":                                     "n2\tvoter, alive\n" + values,
+		"cluster drain n1":                                     "n1\tvoter, alive\n" + values,
 		"notify set x --on failed,fi":                          "failed,fixed\n" + values,
 		"package list --server " + deadServer + " --product s": values,
 		"push --timeout ":                                      values,

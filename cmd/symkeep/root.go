@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/cmd/symkeep/internal/service"
+	"symkeep/internal/api"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
@@ -24,6 +25,9 @@ import (
 	"symkeep/ops/symbolicate"
 	"symkeep/ops/upstream"
 )
+
+// dialerKey is the context key of an api.DialFunc, with which tests in virtual time replace the network.
+type dialerKey struct{}
 
 func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Command {
 	root := ops.Group("symkeep", "a clustered symbol server")
@@ -64,6 +68,9 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 			return ops.Usage("%w", err)
 		}
 		applyLogin(cmd, lookup)
+		if dial, ok := cmd.Context().Value(dialerKey{}).(api.DialFunc); ok {
+			ops.ServersOf(cmd.Flags()).UseDialer(dial)
+		}
 		return nil
 	}
 

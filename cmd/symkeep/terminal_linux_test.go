@@ -6,15 +6,14 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/auth/nodeauth"
+	"symkeep/node/nodetest/realnode"
 )
 
 // A screen is a pseudo terminal of 80 columns on which the program runs.
@@ -128,10 +127,10 @@ func TestLoginOnTerminal(t *testing.T) {
 // TestLinkOnTerminal expects a link without credentials before the verdict, and none in the report that a script reads.
 func TestLinkOnTerminal(t *testing.T) {
 	t.Parallel()
-	c, dir := agenttest.New(t, 1), t.TempDir()
-	args := []string{"push", "--server", strings.Replace(c.Nodes[0].URL, "//", "//me:secret@", 1), "--product", "p", "--version", "1", writeSym(t, dir)}
+	n, dir := realnode.Shared(t), t.TempDir()
+	args := []string{"push", "--server", strings.Replace(n.URL, "//", "//me:secret@", 1), "--product", "linked", "--version", "1", writeSym(t, dir)}
 	shown := onScreen(t, program(t, dir, nil, args...)).end(0)
-	link := fmt.Sprintf(" %s/ui/packages/%s\n", c.Nodes[0].URL, c.Packages()[0].ID)
+	link := fmt.Sprintf(" %s/ui/packages/%s\n", n.URL, lastPackage(t, n, "linked").ID)
 	if _, report, _ := strings.Cut(shown, link); !strings.Contains(report, "verdict: ") {
 		t.Errorf("push on a terminal shows:\n%s\nwant the verdict after%s", shown, link)
 	}
@@ -143,8 +142,8 @@ func TestLinkOnTerminal(t *testing.T) {
 // TestTablesOnTerminal expects that tables fit 80 columns, also with long names.
 func TestTablesOnTerminal(t *testing.T) {
 	t.Parallel()
-	c, dir := agenttest.New(t, 3), t.TempDir()
-	env := []string{"SYMKEEP_SERVER=" + c.Nodes[0].URL}
+	n, dir := realnode.Start(t), t.TempDir()
+	env := []string{"SYMKEEP_SERVER=" + n.URL}
 	for _, line := range []string{
 		"push --product terminal-emulator --version 2.4.48-nightly --label branch=feature/ligatures " + writeSym(t, dir),
 		"token create --role pusher --product terminal-emulator --product launcher --expires 90d nightly-builds",
@@ -155,7 +154,7 @@ func TestTablesOnTerminal(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"package list": "2.4.48-nightly", "token list": "nightly-builds", "findings": "ELF-DWO",
-		"cluster status": "n3", "cluster members": "n3", "cluster repl status": "n3", "cluster check": "LEVEL",
+		"cluster status": "n1", "cluster members": "n1", "cluster repl status": "n1", "cluster check": "LEVEL",
 	} {
 		shown, _, _ := strings.Cut(onScreen(t, program(t, dir, env, strings.Fields(line)...)).end(0), "\n\n")
 		if !strings.Contains(shown, want) || widest(shown) > 80 {
@@ -169,13 +168,4 @@ func widest(text string) (columns int) {
 		columns = max(columns, len(line))
 	}
 	return columns
-}
-
-// writeSym writes a valid symbol file, and returns its name.
-func writeSym(t *testing.T, dir string) string {
-	t.Helper()
-	if err := os.WriteFile(filepath.Join(dir, "a.sym"), []byte("MODULE Linux x86_64 0123456789ABCDEF0123456789ABCDEF0 a\nFUNC 1000 10 0 main\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return "a.sym"
 }

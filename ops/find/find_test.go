@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
@@ -32,30 +32,44 @@ func rsds(age uint32, path string) []byte {
 	return symfiletest.RSDS(symid.DebugID{GUID: findGUID, Age: age}, path)
 }
 
+// respondWith starts a server that gives fixed responses, for a test of what a command sends or prints. It returns the URL.
+func respondWith(t *testing.T, response func(*http.Request) any) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderNode, "n1")
+		json.NewEncoder(w).Encode(response(r))
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
 // answering is a server that answers find by a table and counts requests.
 func answering(t *testing.T, answers map[string]api.FindResponse) (url string, requests *[]int) {
 	t.Helper()
-	c := agenttest.New(t, 1)
+	answer := func(query string) api.FindResponse {
+		a, ok := answers[query]
+		if !ok {
+			a = api.FindResponse{Answer: api.AnswerNeverSeen, Text: "never seen", Next: "push"}
+		}
+		a.Query = query
+		return a
+	}
 	requests = new([]int)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url = respondWith(t, func(r *http.Request) any {
+		if r.Method == http.MethodGet {
+			return answer(r.URL.Query().Get("q"))
+		}
 		var req api.FindRequest
-		if r.Method != "POST" || json.NewDecoder(r.Body).Decode(&req) != nil {
-			return false
+		if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
+			t.Error(err)
 		}
 		*requests = append(*requests, len(req.Queries))
 		out := api.FindAnswers{}
 		for _, q := range req.Queries {
-			a, ok := answers[q.Q]
-			if !ok {
-				a = api.FindResponse{Answer: api.AnswerNeverSeen, Text: "never seen", Next: "push"}
-			}
-			a.Query = q.Q
-			out.Answers = append(out.Answers, a)
+			out.Answers = append(out.Answers, answer(q.Q))
 		}
-		_ = json.NewEncoder(w).Encode(out) // a client that is gone is the test's own
-		return true
-	}
-	return c.Nodes[0].URL, requests
+		return out
+	})
+	return url, requests
 }
 
 func runFind(t *testing.T, args ...string) (code int, stdout string) {
@@ -226,16 +240,13 @@ func TestFindNewest(t *testing.T) {
 	}
 	lost := []api.FoundFile{{Path: "big.so", Served: true, Candidate: catalog.Candidate{Package: "P1", State: catalog.StateGood}}}
 	id := findELF.String()
-	c := agenttest.New(t, 1)
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+	url := respondWith(t, func(r *http.Request) any {
 		a := api.FindResponse{Query: id, Answer: api.AnswerServed, Found: found}
 		if q := r.URL.Query().Get("q"); q != id {
 			a = api.FindResponse{Query: q, Answer: api.AnswerLost, Found: lost, Text: "lost: nobody holds it"}
 		}
-		_ = json.NewEncoder(w).Encode(a) // a client that is gone is the test's own
-		return true
-	}
-	url := c.Nodes[0].URL
+		return a
+	})
 	code, got := runFind(t, id, "--server", url)
 	if packages := regexp.MustCompile(`P\d+`).FindAllString(got, -1); code != 0 || !slices.Equal(packages, []string{"P00", "P09", "P10", "P11"}) ||
 		!strings.Contains(got, "\n  and more files: `symkeep package list --contains "+id+" --limit 0` lists their packages\n") {
@@ -254,15 +265,13 @@ func TestFindNewest(t *testing.T) {
 func TestFindBehind(t *testing.T) {
 	const had, lacked = "aaaaaaaa", "bbbbbbbb"
 	server := func(behind string, served ...string) string {
-		c := agenttest.New(t, 1)
-		c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
+		return respondWith(t, func(r *http.Request) any {
 			a := api.FindResponse{Answer: api.AnswerNeverSeen, Behind: behind}
 			if slices.Contains(served, r.URL.Query().Get("q")) {
 				a.Answer = api.AnswerServed
 			}
-			return json.NewEncoder(w).Encode(a) == nil
-		}
-		return c.Nodes[0].URL
+			return a
+		})
 	}
 	behind, whole := server("no leader", had), server("", had, lacked)
 	for _, tt := range []struct {

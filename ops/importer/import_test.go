@@ -3,6 +3,7 @@ package importer_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,12 +16,13 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 	"symkeep/ops"
 	"symkeep/ops/importer"
 )
@@ -126,9 +128,9 @@ type privateNames struct {
 }
 
 // run imports while no other importer runs, so it does not wait for open packages.
-func run(t testing.TB, c *agenttest.Cluster, args ...string) outcome {
+func run(t *testing.T, c *cluster, args ...string) outcome {
 	t.Helper()
-	return runAt(t.Context(), t, c.URLs()[0], time.Millisecond, args...)
+	return runAt(t.Context(), t, c.url, time.Millisecond, args...)
 }
 
 func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duration, args ...string) outcome {
@@ -136,6 +138,7 @@ func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duratio
 	var out bytes.Buffer
 	cmd := importer.CommandWith(ops.Env{Stdout: &out, Stderr: io.Discard}, time.Millisecond, abandoned)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	ops.ServersOf(cmd.Flags()).UseDialer(realnode.Network.DialContext)
 	cmd.SetArgs(slices.Concat(args, []string{"--json", "--server", url}))
 	err := cmd.ExecuteContext(ctx)
 	o := outcome{code: ops.ExitCode(err), why: map[string]string{}, text: out.String() + fmt.Sprint(err)}
@@ -162,16 +165,11 @@ func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duratio
 }
 
 // files returns the digests of the files of all packages, by path.
-func files(t testing.TB, c *agenttest.Cluster) map[string]catalog.Digest {
+func files(t *testing.T, c *cluster) map[string]catalog.Digest {
 	t.Helper()
-	client, err := api.NewClient(c.URLs()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
 	all := map[string]catalog.Digest{}
-	for _, p := range c.Packages() {
-		page, err := client.Files(t.Context(), p.ID, -1)
+	for _, p := range c.Packages(t) {
+		page, err := c.Client.Files(t.Context(), p.ID, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,152 +182,165 @@ func files(t testing.TB, c *agenttest.Cluster) map[string]catalog.Digest {
 
 // TestImport imports files of every form, leaves out the damaged ones, and imports nothing twice.
 func TestImport(t *testing.T) {
-	c, s := agenttest.New(t, 1), newStore(t)
-	want := map[string]catalog.Digest{}
-	keep := func(key string, content []byte) {
-		name, _, _ := strings.Cut(key, "/")
-		want[key+"/"+name] = c.Put(content)
-	}
-	plain, plainBytes := pdb("plain.pdb", 1)
-	s.write(plain+"/plain.pdb", plainBytes)
-	keep(plain, plainBytes)
-	small, smallBytes := pdb("small.pdb", 2)
-	s.write(small+"/small.pd_", packed(t, "other.pdb", smallBytes))
-	keep(small, smallBytes)
-	far, farBytes := pdb("far.pdb", 3)
-	share := t.TempDir()
-	if err := os.WriteFile(filepath.Join(share, "far.pdb"), farBytes, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s.write(far+"/file.ptr", []byte(`\\builds\drop\far.pdb`))
-	keep(far, farBytes)
-	cut, cutBytes := pdb("cut.pdb", 4)
-	s.write(cut+"/cut.pdb", cutBytes[:len(cutBytes)/2])
-	bad, _ := pdb("bad.pdb", 5)
-	s.write(bad+"/bad.pd_", packed(t, "bad.pdb", plainBytes)[:200])
-	gone, _ := pdb("gone.pdb", 6)
-	s.add("app", "1.0", plain, small, far, cut, bad, gone)
-	s.add("app", "", plain) // published twice
-	_, otherBytes := pdb("other.pdb", 7)
-	const foreign = "other.pdb/5A5A5A5A12000" // debuggers ask for it by the id of another file
-	s.write(foreign+"/other.pdb", otherBytes)
-	keep(foreign, otherBytes)
-	s.add("tools", "2", foreign)
-	loose, looseBytes := pdb("loose.pdb", 8)
-	s.write(loose+"/loose.pdb", looseBytes)
-	keep(loose, looseBytes)
+	memnet.Simulate(t, func(t *testing.T) {
+		c, s := newCluster(t), newStore(t)
+		want := map[string]catalog.Digest{}
+		keep := func(key string, content []byte) {
+			name, _, _ := strings.Cut(key, "/")
+			want[key+"/"+name] = sha256.Sum256(content)
+		}
+		plain, plainBytes := pdb("plain.pdb", 1)
+		s.write(plain+"/plain.pdb", plainBytes)
+		keep(plain, plainBytes)
+		small, smallBytes := pdb("small.pdb", 2)
+		s.write(small+"/small.pd_", packed(t, "other.pdb", smallBytes))
+		keep(small, smallBytes)
+		far, farBytes := pdb("far.pdb", 3)
+		share := t.TempDir()
+		if err := os.WriteFile(filepath.Join(share, "far.pdb"), farBytes, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.write(far+"/file.ptr", []byte(`\\builds\drop\far.pdb`))
+		keep(far, farBytes)
+		cut, cutBytes := pdb("cut.pdb", 4)
+		s.write(cut+"/cut.pdb", cutBytes[:len(cutBytes)/2])
+		bad, _ := pdb("bad.pdb", 5)
+		s.write(bad+"/bad.pd_", packed(t, "bad.pdb", plainBytes)[:200])
+		gone, _ := pdb("gone.pdb", 6)
+		s.add("app", "1.0", plain, small, far, cut, bad, gone)
+		s.add("app", "", plain) // published twice
+		_, otherBytes := pdb("other.pdb", 7)
+		const foreign = "other.pdb/5A5A5A5A12000" // debuggers ask for it by the id of another file
+		s.write(foreign+"/other.pdb", otherBytes)
+		keep(foreign, otherBytes)
+		s.add("tools", "2", foreign)
+		loose, looseBytes := pdb("loose.pdb", 8)
+		s.write(loose+"/loose.pdb", looseBytes)
+		keep(loose, looseBytes)
 
-	mount := []string{s.root, "--mount", `\\builds\drop=` + share}
-	got := run(t, c, mount...)
-	if got.code != ops.ExitVerdict || got.Packages != 4 || got.LeftOut != 2 || got.Absent != 1 || got.Problems != 0 {
-		t.Errorf("import = exit %d with %+v, want 3, 4 packages, 2 files left out and 1 absent", got.code, got)
-	}
-	for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "corrupt"} {
-		if !strings.Contains(got.why[path], why) {
-			t.Errorf("%s was left out because of %q, want %s", path, got.why[path], why)
+		mount := []string{s.root, "--mount", `\\builds\drop=` + share}
+		got := run(t, c, mount...)
+		if got.code != ops.ExitVerdict || got.Packages != 4 || got.LeftOut != 2 || got.Absent != 1 || got.Problems != 0 {
+			t.Errorf("import = exit %d with %+v, want 3, 4 packages, 2 files left out and 1 absent", got.code, got)
 		}
-	}
-	have := files(t, c)
-	for path, digest := range want {
-		if have[path] != digest {
-			t.Errorf("%s has the content %s, want %s", path, have[path], digest)
+		for path, why := range map[string]string{cut + "/cut.pdb": "PDB-TRUNC", bad + "/bad.pdb": "corrupt"} {
+			if !strings.Contains(got.why[path], why) {
+				t.Errorf("%s was left out because of %q, want %s", path, got.why[path], why)
+			}
 		}
-	}
-	var labels []string
-	for _, p := range c.Packages() {
-		labels = append(labels, strings.Join([]string{p.Labels["symstore-id"], p.Labels["symstore-date"], p.Product, p.Version, p.Comment}, "|"))
-	}
-	for _, want := range []string{"0000000001|2016-09-06 10:34:01|app|1.0|a comment", "0000000002|2016-09-06 10:34:02|app|2016-09-06 10:34:02|a comment"} {
-		if !slices.Contains(labels, want) {
-			t.Errorf("packages are %q, want %q among them", labels, want)
+		have := files(t, c)
+		for path, digest := range want {
+			if have[path] != digest {
+				t.Errorf("%s has the content %s, want %s", path, have[path], digest)
+			}
 		}
-	}
+		var labels []string
+		for _, p := range c.Packages(t) {
+			labels = append(labels, strings.Join([]string{p.Labels["symstore-id"], p.Labels["symstore-date"], p.Product, p.Version, p.Comment}, "|"))
+		}
+		for _, want := range []string{"0000000001|2016-09-06 10:34:01|app|1.0|a comment", "0000000002|2016-09-06 10:34:02|app|2016-09-06 10:34:02|a comment"} {
+			if !slices.Contains(labels, want) {
+				t.Errorf("packages are %q, want %q among them", labels, want)
+			}
+		}
 
-	before := len(c.Packages())
-	if again := run(t, c, mount...); again.code != ops.ExitVerdict || again.LeftOut != 2 || again.Present != 3 || len(c.Packages()) != before {
-		t.Errorf("second import = exit %d with %s, want the same files left out, and no package", again.code, again.text)
-	}
-	for no, key := range []string{cut, bad, gone} {
-		_, content := pdb("", byte(4+no))
-		s.put(key, content)
-	}
-	if got := run(t, c, mount...); got.code != 0 || got.Packages != 1 || got.Files != 3 || got.Present != 2 {
-		t.Errorf("import after a repair = exit %d with %s, want 1 package of 3 files", got.code, got.text)
-	}
-	p := c.Packages()[before]
-	if got := []string{p.Labels["symstore-id"], p.Labels["symstore-date"], p.Product, p.Version}; !slices.Equal(got, []string{"0000000001", "2016-09-06 10:34:01", "app", "1.0"}) {
-		t.Errorf("the package of the repaired files has %q, want the data of their transaction", got)
-	}
-	s.add("app", "1.1", small)
-	if more := run(t, c, mount...); more.code != 0 || more.Packages != 1 || more.Present != 3 {
-		t.Errorf("import after another transaction = exit %d with %s, want 1 package", more.code, more.text)
-	}
+		before := len(c.Packages(t))
+		if again := run(t, c, mount...); again.code != ops.ExitVerdict || again.LeftOut != 2 || again.Present != 3 || len(c.Packages(t)) != before {
+			t.Errorf("second import = exit %d with %s, want the same files left out, and no package", again.code, again.text)
+		}
+		for no, key := range []string{cut, bad, gone} {
+			_, content := pdb("", byte(4+no))
+			s.put(key, content)
+		}
+		if got := run(t, c, mount...); got.code != 0 || got.Packages != 1 || got.Files != 3 || got.Present != 2 {
+			t.Errorf("import after a repair = exit %d with %s, want 1 package of 3 files", got.code, got.text)
+		}
+		p := c.Packages(t)[before]
+		if got := []string{p.Labels["symstore-id"], p.Labels["symstore-date"], p.Product, p.Version}; !slices.Equal(got, []string{"0000000001", "2016-09-06 10:34:01", "app", "1.0"}) {
+			t.Errorf("the package of the repaired files has %q, want the data of their transaction", got)
+		}
+		s.add("app", "1.1", small)
+		if more := run(t, c, mount...); more.code != 0 || more.Packages != 1 || more.Present != 3 {
+			t.Errorf("import after another transaction = exit %d with %s, want 1 package", more.code, more.text)
+		}
+	})
 }
 
 // TestImportGoesOn interrupts an import after its first package.
 func TestImportGoesOn(t *testing.T) {
-	c, s := agenttest.New(t, 1), newStore(t)
-	for no := range byte(5) {
-		key, content := pdb(fmt.Sprintf("a%d.pdb", no), no)
-		s.write(key+fmt.Sprintf("/a%d.pdb", no), content)
-		s.add("app", fmt.Sprint(no), key)
-	}
-	opened := 0
-	c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-		if r.Method != http.MethodPost || r.URL.Path != "/api/v1/packages" {
-			return false
+	memnet.Simulate(t, func(t *testing.T) {
+		c, s := newCluster(t), newStore(t)
+		for no := range byte(5) {
+			key, content := pdb(fmt.Sprintf("a%d.pdb", no), no)
+			s.write(key+fmt.Sprintf("/a%d.pdb", no), content)
+			s.add("app", fmt.Sprint(no), key)
 		}
-		if opened++; opened != 3 {
-			return false
+		opened := 0
+		c.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method != http.MethodPost || r.URL.Path != "/api/v1/packages" {
+				return false
+			}
+			if opened++; opened != 3 {
+				return false
+			}
+			w.WriteHeader(http.StatusForbidden)
+			return true
 		}
-		w.WriteHeader(http.StatusForbidden)
-		return true
-	}
-	if first := run(t, c, s.root, "--parallel", "1"); first.code != ops.ExitRefused || first.Packages != 2 {
-		t.Errorf("interrupted import = exit %d with %s, want 2 packages", first.code, first.text)
-	}
-	if second := run(t, c, s.root); second.code != 0 || second.Packages != 3 || second.Present != 2 {
-		t.Errorf("second import = exit %d with %s, want 3 packages", second.code, second.text)
-	}
+		if first := run(t, c, s.root, "--parallel", "1"); first.code != ops.ExitRefused || first.Packages != 2 {
+			t.Errorf("interrupted import = exit %d with %s, want 2 packages", first.code, first.text)
+		}
+		if second := run(t, c, s.root); second.code != 0 || second.Packages != 3 || second.Present != 2 {
+			t.Errorf("second import = exit %d with %s, want 3 packages", second.code, second.text)
+		}
+	})
 }
 
 // TestImportTree imports trees without transactions, and later only what was added.
 func TestImportTree(t *testing.T) {
-	c, s := agenttest.New(t, 1), newStore(t)
-	for no := range byte(3) {
-		_, content := pdb("", no)
-		s.write(fmt.Sprintf("build-%d/a.pdb", no), content)
-	}
-	s.write("README.md", []byte("# Symbols\n"))
-	if got := run(t, c, s.root, "--product", "old"); got.code != 0 || got.Packages != 1 || got.Files != 3 {
-		t.Errorf("import = exit %d with %s, want 1 package of 3 files", got.code, got.text)
-	}
-	_, content := pdb("", 9)
-	s.write("build-9/a.pdb", content)
-	if got := run(t, c, s.root, "--product", "old"); got.code != 0 || got.Packages != 1 || got.Files != 1 {
-		t.Errorf("second import = exit %d with %s, want 1 package of 1 file", got.code, got.text)
-	}
+	memnet.Simulate(t, func(t *testing.T) {
+		c, s := newCluster(t), newStore(t)
+		for no := range byte(3) {
+			_, content := pdb("", no)
+			s.write(fmt.Sprintf("build-%d/a.pdb", no), content)
+		}
+		s.write("README.md", []byte("# Symbols\n"))
+		if got := run(t, c, s.root, "--product", "old"); got.code != 0 || got.Packages != 1 || got.Files != 3 {
+			t.Errorf("import = exit %d with %s, want 1 package of 3 files", got.code, got.text)
+		}
+		_, content := pdb("", 9)
+		s.write("build-9/a.pdb", content)
+		if got := run(t, c, s.root, "--product", "old"); got.code != 0 || got.Packages != 1 || got.Files != 1 {
+			t.Errorf("second import = exit %d with %s, want 1 package of 1 file", got.code, got.text)
+		}
+	})
 }
 
 // TestImportOfFailedPackage tells why a package failed, deletes it, and imports the others.
 func TestImportOfFailedPackage(t *testing.T) {
-	c, s := agenttest.New(t, 1), newStore(t)
-	for no := range byte(2) {
-		key, content := pdb("a.pdb", no)
-		s.write(key+"/a.pdb", content)
-		s.add("app", fmt.Sprint(no), key)
-	}
-	c.Judge = func(p catalog.Package) catalog.State {
-		if p.Version == "0" {
-			return catalog.StateFailed
+	memnet.Simulate(t, func(t *testing.T) {
+		c, s := newCluster(t), newStore(t)
+		for no := range byte(2) {
+			key, content := pdb("a.pdb", no)
+			s.write(key+"/a.pdb", content)
+			s.add("app", fmt.Sprint(no), key)
 		}
-		return catalog.StateGood
-	}
-	got := run(t, c, s.root, "--parallel", "1")
-	if got.code != ops.ExitVerdict || got.Packages != 1 || got.LeftOut != 1 || got.why[""] != "the package failed" {
-		t.Errorf("import = exit %d with %s, want one package and the reason for the other", got.code, got.text)
-	}
-	if p := c.Packages()[0]; p.State != catalog.StateTrashed {
-		t.Errorf("the failed package is %s, want it deleted", p.State)
-	}
+		c.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			if !r.URL.Query().Has("wait") {
+				return false
+			}
+			realnode.Rewrite(c.Node, w, r, func(status *api.PackageStatus) {
+				if status.Version == "0" && status.State == catalog.StateGood {
+					status.State = catalog.StateFailed // without a finding that blames a file
+				}
+			})
+			return true
+		}
+		got := run(t, c, s.root, "--parallel", "1")
+		if got.code != ops.ExitVerdict || got.Packages != 1 || got.LeftOut != 1 || got.why[""] != "the package failed" {
+			t.Errorf("import = exit %d with %s, want one package and the reason for the other", got.code, got.text)
+		}
+		if p := c.Packages(t)[0]; p.State != catalog.StateTrashed {
+			t.Errorf("the failed package is %s, want it deleted", p.State)
+		}
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path"
 	"path/filepath"
@@ -17,10 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"symkeep/agent/agenttest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/fulltest"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 )
 
 // TestRandomHistories checks the promises of import for random stores, with damage, repairs, deletions in the cluster,
@@ -31,20 +31,21 @@ import (
 func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(fulltest.Rounds(6, 150)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
-			h := newHistory(t, seed)
-			h.addTransaction()
-			steps := []func(){
-				h.addTransaction, h.addTransaction, func() { h.addFile() }, h.damage, h.damage, h.repair, h.delete, h.delete,
-				h.importOnce, h.importOnce, h.interrupt, h.interrupt, h.importTwice,
-			}
-			for range 14 {
-				steps[h.rand.IntN(len(steps))]()
-			}
-			for len(h.damaged) > 0 {
-				h.repair()
-			}
-			h.check(run(t, h.c, h.mounted()...), true)
+			memnet.Simulate(t, func(t *testing.T) {
+				h := newHistory(t, seed)
+				h.addTransaction()
+				steps := []func(){
+					h.addTransaction, h.addTransaction, func() { h.addFile() }, h.damage, h.damage, h.repair, h.delete, h.delete,
+					h.importOnce, h.importOnce, h.interrupt, h.interrupt, h.importTwice,
+				}
+				for range 14 {
+					steps[h.rand.IntN(len(steps))]()
+				}
+				for len(h.damaged) > 0 {
+					h.repair()
+				}
+				h.check(run(t, h.c, h.mounted()...), true)
+			})
 		})
 	}
 }
@@ -53,7 +54,7 @@ func TestRandomHistories(t *testing.T) {
 type history struct {
 	t            *testing.T
 	rand         *rand.Rand
-	c            *agenttest.Cluster
+	c            *cluster
 	store, share *store
 	tiered       float64 // share of the files that are in a tier
 	files        []storedFile
@@ -69,7 +70,7 @@ type storedFile struct {
 
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{
-		t: t, rand: rand.New(rand.NewPCG(seed, 0)), c: agenttest.New(t, 1), store: newStore(t), share: newStore(t),
+		t: t, rand: rand.New(rand.NewPCG(seed, 0)), c: newCluster(t), store: newStore(t), share: newStore(t),
 		damaged: map[string][]byte{}, paths: map[catalog.PackageID][]string{},
 	}
 	if h.tiered = []float64{0, 0.5, 1}[h.rand.IntN(3)]; h.tiered > 0 && h.rand.IntN(4) > 0 {
@@ -161,12 +162,12 @@ func (h *history) repair() {
 
 // delete purges a good package. The choice does not depend on the order of concurrent pushes.
 func (h *history) delete() {
-	good := slices.DeleteFunc(h.c.Packages(), func(p catalog.Package) bool { return p.State != catalog.StateGood })
+	good := slices.DeleteFunc(h.c.Packages(h.t), func(p catalog.Package) bool { return p.State != catalog.StateGood })
 	slices.SortStableFunc(good, func(a, b catalog.Package) int {
 		return strings.Compare(a.Labels["symstore-id"], b.Labels["symstore-id"])
 	})
 	if n := h.rand.Int(); len(good) > 0 {
-		h.c.Purge(good[n%len(good)].ID)
+		h.c.purge(good[n%len(good)].ID)
 		h.t.Logf("purge %s", good[n%len(good)].ID)
 	}
 }
@@ -195,16 +196,17 @@ func (h *history) interrupt() {
 	var left atomic.Int64
 	left.Store(3 + h.rand.Int64N(20))
 	lost := h.rand.IntN(2) == 0
-	door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	door := h.c.Proxy(h.t, func(w http.ResponseWriter, r *http.Request) bool {
 		n := left.Add(-1)
 		if n > 0 || n == 0 && !lost {
-			h.c.Nodes[0].ServeHTTP(w, r)
+			h.c.Forward(w, r)
 		}
 		if n <= 0 {
 			stop()
-			panic(http.ErrAbortHandler)
+			realnode.DropConnection()
 		}
-	}))
+		return true
+	})
 	args, mounted := h.arguments()
 	got := runAt(ctx, h.t, door.URL, time.Millisecond, args...)
 	door.Close() // waits for the requests of the run
@@ -212,18 +214,13 @@ func (h *history) interrupt() {
 }
 
 func (h *history) importTwice() {
-	for _, p := range h.c.Packages() {
-		if p.State == catalog.StateOpen { // otherwise the importers would wait for it
-			h.c.SetState(p.ID, catalog.StateExpired)
-		}
-	}
 	var got [2]outcome
 	var mounted [2]bool
 	var both sync.WaitGroup
 	for i := range got {
 		var args []string
 		args, mounted[i] = h.arguments()
-		both.Go(func() { got[i] = runAt(h.t.Context(), h.t, h.c.URLs()[0], time.Minute, args...) })
+		both.Go(func() { got[i] = runAt(h.t.Context(), h.t, h.c.url, 4*time.Second, args...) })
 	}
 	both.Wait()
 	for i := range got {
@@ -239,7 +236,7 @@ func (h *history) check(got outcome, complete bool) {
 	}
 	imported := map[string]bool{}
 	inSeries := map[[2]string]bool{}
-	for _, p := range h.c.Packages() {
+	for _, p := range h.c.Packages(h.t) {
 		if p.State == catalog.StateFailed || p.State == catalog.StateTrashed {
 			h.t.Fatalf("package %s has failed, but damaged files must not reach the cluster", p.ID)
 		}

@@ -1,7 +1,6 @@
 package importer_test
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
 	"sync/atomic"
@@ -9,9 +8,10 @@ import (
 	"time"
 
 	"symkeep/agent"
-	"symkeep/agent/agenttest"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/realnode"
 	"symkeep/ops"
 	"symkeep/ops/importer"
 )
@@ -29,40 +29,44 @@ func TestWaitsWhileQueueAdvances(t *testing.T) {
 		{"queue is stalled", func(int) api.QueueProgress { return api.QueueProgress{Ahead: 1, Checked: 7} }, ops.ExitUnavailable},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c, s := agenttest.New(t, 1), newStore(t)
-			var queued atomic.Pointer[catalog.Package]
-			var polls atomic.Int64
-			c.Intercept = func(_ *agenttest.Node, w http.ResponseWriter, r *http.Request) bool {
-				p := queued.Load()
-				if p == nil || r.URL.Path != "/api/v1/packages/"+string(p.ID) {
-					return false
+			memnet.Simulate(t, func(t *testing.T) {
+				c, s := newCluster(t), newStore(t)
+				s.add("app", "1", s.putPDB("a.pdb", 1))
+				mustRun(t, c, s.root)
+				id := c.Packages(t)[0].ID
+				var polls atomic.Int64
+				c.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+					switch {
+					case r.URL.Path == "/api/v1/packages" && polls.Load() <= queuedPolls:
+						realnode.Rewrite(c.Node, w, r, func(page *api.PackagesPage) {
+							for i := range page.Packages {
+								page.Packages[i].State = catalog.StateCommitted
+							}
+						})
+					case r.URL.Path == "/api/v1/packages/"+string(id) && polls.Add(1) <= queuedPolls:
+						realnode.Rewrite(c.Node, w, r, func(status *api.PackageStatus) {
+							status.State, status.Queue = catalog.StateCommitted, tt.queue(int(polls.Load()))
+						})
+					default:
+						return false
+					}
+					return true
 				}
-				poll := int(polls.Add(1))
-				if poll > queuedPolls {
-					c.SetState(p.ID, catalog.StateGood)
-					return false
-				}
-				w.Header().Set("Content-Type", "application/json")
-				json.NewEncoder(w).Encode(api.PackageStatus{Package: *p, Queue: tt.queue(poll)})
-				return true
-			}
-			s.add("app", "1", s.putPDB("a.pdb", 1))
-			mustRun(t, c, s.root)
-			c.SetState(c.Packages()[0].ID, catalog.StateCommitted)
-			queued.Store(&c.Packages()[0])
 
-			perPoll := agent.DefaultConfig().Timeout / 2
-			clock := func() time.Time { return time.Unix(0, 0).Add(time.Duration(polls.Load()) * perPoll) }
-			cmd := importer.CommandWithClock(ops.Env{Stdout: io.Discard, Stderr: io.Discard}, clock)
-			cmd.SilenceErrors, cmd.SilenceUsage = true, true
-			cmd.SetArgs([]string{s.root, "--server", c.URLs()[0]})
-			err := cmd.ExecuteContext(t.Context())
-			if got := ops.ExitCode(err); got != tt.want {
-				t.Fatalf("import = exit status %d (%v), want %d", got, err, tt.want)
-			}
-			if err == nil && polls.Load() <= queuedPolls {
-				t.Errorf("import succeeded after %d polls, before the package had a verdict", polls.Load())
-			}
+				perPoll := agent.DefaultConfig().Timeout / 2
+				clock := func() time.Time { return time.Unix(0, 0).Add(time.Duration(polls.Load()) * perPoll) }
+				cmd := importer.CommandWithClock(ops.Env{Stdout: io.Discard, Stderr: io.Discard}, clock)
+				cmd.SilenceErrors, cmd.SilenceUsage = true, true
+				ops.ServersOf(cmd.Flags()).UseDialer(c.Dial)
+				cmd.SetArgs([]string{s.root, "--server", c.url})
+				err := cmd.ExecuteContext(t.Context())
+				if got := ops.ExitCode(err); got != tt.want {
+					t.Fatalf("import = exit status %d (%v), want %d", got, err, tt.want)
+				}
+				if err == nil && polls.Load() <= queuedPolls {
+					t.Errorf("import succeeded after %d polls, before the package had a verdict", polls.Load())
+				}
+			})
 		})
 	}
 }

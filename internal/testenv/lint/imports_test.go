@@ -44,7 +44,7 @@ var layers = [][]string{
 	{"node/internal/settings"},
 	{"node", "ops"},
 	{"cmd"},
-	{"e2e"},
+	{"e2e", "node/nodetest/realnode"},
 	{"internal/testenv/lint"},
 }
 
@@ -53,7 +53,7 @@ var importers = map[string][]string{
 	"github.com/hashicorp/memberlist":  {"node/internal/cluster/gossip", "node/internal/cluster/gossip/gossiptest"},
 	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/internal/cluster", "node/internal/report", "node/nodetest", "node/offline", "e2e"},
 	"github.com/hashicorp/raft-boltdb": {"raftfsm", "node/internal/cluster/raftstore"},
-	"github.com/valyala/fasthttp":      {"symhttp", "node", "e2e"}, // only the tests of node, to prepare virtual time
+	"github.com/valyala/fasthttp":      {"symhttp", "node", "node/nodetest/realnode", "e2e"}, // node and realnode only to prepare virtual time
 	"github.com/spf13/cobra":           {"cmd", "ops"},
 	"github.com/spf13/pflag":           {"cmd", "ops"},
 	"github.com/wneessen/go-mail":      {"internal/notify"},
@@ -88,9 +88,6 @@ func TestImportDirection(t *testing.T) {
 		if path.Base(f.path) == "example_test.go" {
 			continue // an example combines packages as a program in another module does
 		}
-		if f.path == "agent/node_test.go" {
-			continue // the agent's tests run against a real node
-		}
 		from := componentOf(f.dir())
 		layer := layerOf(from)
 		if layer < 0 {
@@ -100,7 +97,7 @@ func TestImportDirection(t *testing.T) {
 		for _, imp := range f.imports {
 			dir, ours := strings.CutPrefix(imp, module+"/")
 			if strings.HasSuffix(f.path, "_test.go") && within(dir, "node/nodetest") {
-				continue // the helpers stand in for the parts of a node
+				continue // the helpers run a node, or stand in for its parts
 			}
 			if to := componentOf(dir); ours && to != from && layerOf(to) >= layer {
 				t.Errorf("%s: %s imports %s, which is not in a lower layer; declare an interface and let node connect them", f.path, from, to)

@@ -14,6 +14,11 @@ import (
 // the stacks that go test prints at its timeout.
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	SimulateAlone(t, test)
+}
+
+// SimulateAlone is Simulate without t.Parallel, for a test that changes the environment or the current directory.
+func SimulateAlone(t *testing.T, test func(*testing.T)) {
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // virtual time begins in 2000, but files have real times

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -98,6 +99,9 @@ var templateFuncs = template.FuncMap{
 	"build":    newBuildView,
 	"releases": render.PinnedReleases,
 }
+
+// pageTemplates parses the templates only once, because tests start hundreds of nodes in one process.
+var pageTemplates = sync.OnceValue(parseTemplates)
 
 // parseTemplates returns one template per page, which includes the layout.
 func parseTemplates() map[string]*template.Template {

@@ -41,7 +41,7 @@ type UI struct {
 // New returns the web interface of a node. client must send requests with the login of the visitor in their
 // context. signIn may be nil.
 func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.SignIn) *UI {
-	u := &UI{api: client, log: log, sessions: sessions, signIn: signIn, templates: parseTemplates(), nodesTime: nodesTime}
+	u := &UI{api: client, log: log, sessions: sessions, signIn: signIn, templates: pageTemplates(), nodesTime: nodesTime}
 	u.mux.HandleFunc("GET /ui/static/{name}", serveStatic)
 	u.mux.HandleFunc("GET "+manualPath+"{name...}", u.showManual)
 	u.mux.HandleFunc("GET /ui/login", u.showLogin)

@@ -26,15 +26,18 @@ concurrent='^symkeep/(node/.+|symhttp|replication|agent|internal/(auth/nodeauth|
 # Of those, the detector skips these, whose tests spend their time in the catalog.
 sequential='^symkeep/node/internal/packages(/(retention|statistics|releases))?$'
 
+# These simulate days of backups, so only the full run uses the detector for them.
+backups=$'symkeep/node/internal/bucketbackup\nsymkeep/node/offline'
+
 # The package node simulates whole clusters, which takes four times as long with the detector. So RACE=1 uses it only for
 # this test, and for the test that second_cluster chooses.
 clusters='^TestThreeNodes$'
 
-# These tests in the node package only reach their full length without the race detector.
+# These tests in the bucketbackup package only reach their full length without the race detector.
 simulations='^Test(BucketFailingRequests|BucketMonths)$'
 
 # These packages start first, so that no processor waits for one of them at the end.
-longest='node node/internal/packages symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
+longest='node node/internal/bucketbackup node/internal/packages symhttp replication raftfsm cmd/symkeep internal/validate internal/store/cab'
 
 # second_cluster prints the name of another test that starts a cluster. The hash of the commit chooses it, so all tests get their turn,
 # and a second run repeats the first.
@@ -52,13 +55,13 @@ second_cluster() {
 list() {
 	# shellcheck disable=SC2046,SC2086 # lists of words
 	all=$(go list -tags "${1:-}" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(printf './%s ' $longest) ./...)
-	raced=$(grep -E "$concurrent" <<<"$all" | grep -Ev "$sequential")
+	raced=$(grep -E "$concurrent" <<<"$all" | grep -Ev "$sequential" | grep -Fxv "$backups")
 }
 
 # divide sets the packages of the full run. others is the remainder, so each package is in a step.
 divide() {
 	list slow
-	raced=symkeep/node$'\n'$raced
+	raced=symkeep/node$'\n'$backups$'\n'$raced
 	e2e=$(grep -E '^symkeep/e2e(/|$)' <<<"$all")
 	timed=$(grep -Fxv "$e2e" <<<"$all" | while read -r package; do
 		if grep -qE 'fulltest\.(TooSlow|Timed)' ".${package#symkeep}"/*_test.go; then echo "$package"; fi
@@ -98,7 +101,7 @@ step() {
 			SYMKEEP_TEST_BUSY=1 CGO_ENABLED=1 run concurrent "${slow[@]}" -race -skip "$simulations" $raced >&3 |
 				SYMKEEP_TEST_BUSY=1 run others "${slow[@]}" $others
 		} 3>&1 || status=1
-		run simulations "${slow[@]}" -run "$simulations" ./node || status=1
+		run simulations "${slow[@]}" -run "$simulations" ./node/internal/bucketbackup || status=1
 		;;
 	e2e) run e2e "${slow[@]}" -p 1 $e2e || status=1 ;;
 	kubernetes) (cd e2e/kubernetes && run kubernetes "${slow[@]}" -exec 'env -u GOGC -u GOMEMLIMIT ../../scripts/kubernetes-exec.sh' .) || status=1 ;;

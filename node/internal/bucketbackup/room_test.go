@@ -258,3 +258,53 @@ func TestQuotaHoldsUploadsUntilDeletion(t *testing.T) {
 		f.must(err)
 	})
 }
+
+func TestFullDirectoryKeepsUnknownObjects(t *testing.T) {
+	runOnDisk(t, "next to a blob", func(f *fixture) {
+		blob := f.uploadLarge()
+		unknown, newer := blob, blob
+		unknown.Digest[5]++
+		newer.Gen++
+		keys := []string{f.put(unknown.ObjectKey(), "x"), f.put(newer.ObjectKey(), "x"), f.put(blob.ObjectKey()+"-copy", "x")}
+		_, err := f.withdrawBlobs(f.t.Context(), f.store, nil, 1<<30)
+		f.must(err)
+		f.wantExists(blob.ObjectKey(), false)
+		for _, key := range keys {
+			f.wantExists(key, true)
+		}
+	})
+}
+
+// After a take-over, only the chain tells which backup is complete.
+func TestCompleteBackupOfFormerOwnerIsEssential(t *testing.T) {
+	runOnDisk(t, "take-over", func(f *fixture) {
+		first, complete := f.Catalog.Bucket().Backup.Key, f.save()
+		f.cluster.Open("never uploaded")
+		f.cluster.Dead = append(f.cluster.Dead, clustertest.Self)
+		f.save()
+		_, err := f.TakeOverBucket(f.t.Context())
+		f.must(err)
+		older, _, err := f.splitCatalogs(f.t.Context(), f.store)
+		if err != nil || len(older) != 1 || older[0].Key != first {
+			f.t.Errorf("dispensable catalogs = %v, %v, want %s but not %s", older, err, first, complete)
+		}
+	})
+}
+
+// The new link would count as a take-over, and so end the objection.
+func TestDeletionIsNotAnnouncedDuringConflict(t *testing.T) {
+	for name, change := range map[string]func(*fixture){
+		unguarded:              func(*fixture) {},
+		"objection":            (*fixture).object,
+		"unreadable objection": func(f *fixture) { f.put(repo.ObjectionKey, "{") },
+	} {
+		runOnDisk(t, name, func(f *fixture) {
+			f.retire(f.uploadLarge())
+			change(f)
+			f.must(f.announceDeletion(f.t.Context(), f.store, f.deleter))
+			if announced := f.Catalog.Bucket().Chain.Newest.Number > 1; announced != (name == unguarded) {
+				f.t.Errorf("the chain has a new link: %t", announced)
+			}
+		})
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/blobstore"
@@ -80,6 +79,6 @@ func (n *Node) connectBucket(link *repo.Link) {
 		Replicator: n.repl, Logger: n.log, SetAlarm: n.alarms.Set, AskLeader: n.leader.AskOnce,
 		HandOver: func(ctx context.Context, to catalog.NodeID) error { return n.memberChanges.HandOver(ctx, to) },
 		PeerAddr: func() string { return n.peerAdvertised },
-		Now:      func() time.Time { return fault.Now().Add(n.cfg.bucketClockError) },
+		Now:      fault.Now,
 	}
 }

@@ -31,13 +31,12 @@ import (
 type bucketWire struct {
 	server                 http.RoundTripper
 	refuse, drop, readOnly atomic.Bool
-	maxBody                atomic.Int64 // of blobs; 0 means no limit
 	sent, received         atomic.Int64 // bytes of blobs
 }
 
 func (w *bucketWire) RoundTrip(r *http.Request) (*http.Response, error) {
 	refusal, blob := httptest.NewRecorder(), strings.Contains(r.URL.Path, catalog.BlobPrefix)
-	switch limit := w.maxBody.Load(); {
+	switch {
 	case w.drop.Load():
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -46,9 +45,6 @@ func (w *bucketWire) RoundTrip(r *http.Request) (*http.Response, error) {
 		return refusal.Result(), nil
 	case !blob:
 		return w.server.RoundTrip(r)
-	case limit > 0 && r.ContentLength > limit:
-		refusal.WriteHeader(http.StatusRequestEntityTooLarge)
-		return refusal.Result(), nil
 	}
 	sleep.For(r.Context(), 50*time.Millisecond) // so that requests overlap
 	if r = r.Clone(r.Context()); r.Body != nil {
@@ -228,34 +224,6 @@ func TestRelayedReads(t *testing.T) {
 			_, err := c.nodes[1].peers.RunObjectTask(t.Context(), c.addr(), task)
 			wantError(t, fmt.Sprint(task), err, catalog.ErrConflict)
 		}
-	})
-}
-
-func TestUploadOfOneBlobFails(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		c, large := startWiredCluster(t, 1, 1), breakpad(100, 100_000)
-		alarmed := func(st api.BucketStatus) bool { return strings.Contains(fmt.Sprint(st.Problems), "413") }
-		calm := func(st api.BucketStatus) bool { return !alarmed(st) }
-		c.wires[0].maxBody.Store(10_000)
-		id := c.push("large", large)
-		c.until("an alarm", alarmed)
-		for i := range 5 {
-			f := breakpad(uint64(i), 3000)
-			c.push(f.path, f)
-			c.awaitUploads(time.Second, f)
-			for range 20 {
-				if time.Sleep(time.Second); calm(c.backups.Status()) {
-					t.Fatal("the upload of another blob has ended the alarm")
-				}
-			}
-		}
-		c.c.Purge(t.Context(), id, api.DeleteRequest{})
-		c.until("no alarm after the purge", calm)
-		c.push("again", large)
-		c.until("an alarm", alarmed)
-		c.wires[0].maxBody.Store(0)
-		c.awaitUploads(90*time.Second, large)
-		c.until("no alarm after the upload", calm)
 	})
 }
 

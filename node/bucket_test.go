@@ -16,6 +16,8 @@ import (
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/machinetest"
+	"symkeep/node/offline"
 	"symkeep/raftfsm"
 )
 
@@ -64,7 +66,7 @@ func (c *bucketCluster) until(what string, ok func(api.BucketStatus) bool) {
 
 func (c *bucketCluster) keepLocal(d time.Duration) {
 	c.t.Helper()
-	c.must(c.c.SetBucket(c.t.Context(), api.SetBucketRequest{KeepLocalMillis: new(d.Milliseconds()), AllowUnversioned: c.cfg.BackupDir != ""}))
+	c.must(c.c.SetBucket(c.t.Context(), api.SetBucketRequest{KeepLocalMillis: new(d.Milliseconds())}))
 }
 
 func (c *bucketCluster) backUp() {
@@ -103,10 +105,6 @@ func (c *bucketCluster) list(prefix string) (keys []string) {
 	return keys
 }
 
-func (c *bucketCluster) put(key, text string) {
-	c.objects.Put(c.t.Context(), key, strings.NewReader(text), int64(len(text)))
-}
-
 // flip damages the object of a file, or undoes that.
 func (c *bucketCluster) flip(f content) {
 	c.t.Helper()
@@ -117,50 +115,7 @@ func (c *bucketCluster) flip(f content) {
 	defer body.Close()
 	data, _ := io.ReadAll(body)
 	data[len(data)-20] ^= 1
-	c.put(c.row(f).ObjectKey(), string(data))
-}
-
-func TestBucketOwner(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		c, purged, late := startBucketCluster(t, 1), breakpad(1, 3000), breakpad(2, 3000)
-		expired, recent := catalog.CatalogKey(time.Now().AddDate(0, 0, -15)), catalog.CatalogKey(time.Now().AddDate(0, 0, -13))
-		c.put(expired, "x")
-		c.put(recent, "x")
-		id := c.push("purged", purged)
-		c.backUp()
-		c.compare()
-		before, retired := c.list(""), c.row(purged).ObjectKey()
-		if slices.Contains(before, expired) || !slices.Contains(before, recent) {
-			t.Errorf("the bucket has %q, want the catalogs of 14 days", before)
-		}
-
-		c.put(catalog.OwnerKey, "other\n")
-		time.Sleep(repo.OwnerValid)
-		c.push("late", late)
-		c.c.Purge(t.Context(), id, api.DeleteRequest{})
-		c.until("an alarm", func(st api.BucketStatus) bool { return len(st.Problems) > 0 && c.row(purged).Retired })
-		c.compare()
-		_, err := c.c.SetBucket(t.Context(), api.SetBucketRequest{URL: c.fsm.Bucket().URL})
-		wantError(t, "bucket of another cluster", err, catalog.ErrConflict)
-		if after := c.list(""); !slices.Equal(slices.Sorted(slices.Values(after)), slices.Sorted(slices.Values(before))) {
-			t.Fatalf("the bucket of another cluster has %q, want %q", after, before)
-		}
-
-		c.must(c.c.TakeOverBucket(t.Context()))
-		time.Sleep(untilDeleted)
-		c.until("the purge and the upload", func(st api.BucketStatus) bool {
-			return len(st.Problems) == 0 && slices.Equal(c.list(catalog.BlobPrefix), []string{c.row(late).ObjectKey()})
-		})
-		c.push("again", purged)
-		c.backUp()
-		c.put(retired, "a late upload")
-		c.put(catalog.Blob{Digest: catalog.Digest{7}, Gen: 1}.ObjectKey(), "of a newer catalog")
-		c.backUp()
-		time.Sleep(untilDeleted)
-		if run := c.compare(); run.Unknown != 1 || run.Sampled != 2 || run.Bad != 0 || len(c.list(catalog.BlobPrefix)) != 3 {
-			t.Errorf("comparison = %+v, want only the retired generation deleted", run)
-		}
-	})
+	c.objects.Put(c.t.Context(), c.row(f).ObjectKey(), bytes.NewReader(data), int64(len(data)))
 }
 
 func TestColdFiles(t *testing.T) {
@@ -218,8 +173,10 @@ func TestColdFiles(t *testing.T) {
 		c.awaitCopies(f, 3)
 		c.c.Purge(t.Context(), id, api.DeleteRequest{})
 		c.c.Purge(t.Context(), again, api.DeleteRequest{})
-		time.Sleep(untilDeleted)
-		c.wantObjects(0)
+		time.Sleep(machinetest.UntilDeleted)
+		if keys := c.list(catalog.BlobPrefix); len(keys) != 0 {
+			t.Fatalf("the bucket has %q after the purges", keys)
+		}
 		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{}))
 	})
 }
@@ -256,31 +213,6 @@ func TestColdFilesOfAbandonedPush(t *testing.T) {
 	})
 }
 
-func TestBucketChangedByOthers(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		c := startBucketCluster(t, 1)
-		c.keepLocal(time.Hour)
-		c.compare()
-		c.backUp()
-		c.objects.Delete(t.Context(), c.fsm.Bucket().Backup.Key)
-		if run := c.compare(); run.Bad != 1 {
-			t.Errorf("comparison = %+v, want a missing catalog", run)
-		}
-		c.until("a new backup", func(st api.BucketStatus) bool { return slices.Contains(c.list(catalog.CatalogPrefix), st.Backup.Key) })
-
-		c.server.Versioning.Store(false)
-		if _, err := c.c.SetBucket(t.Context(), api.SetBucketRequest{}); err == nil || c.fsm.Bucket().Evicts() {
-			t.Errorf("SetBucket = %v without versioning, want an error and no more cold files", err)
-		}
-		for _, on := range []bool{true, false} {
-			c.server.Versioning.Store(on)
-			if c.backUp(); c.fsm.Bucket().Evicts() != on {
-				t.Errorf("a backup has not recorded that versioning is %t", on)
-			}
-		}
-	})
-}
-
 func TestRepairFromBucket(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		c, f := startBucketCluster(t, 1), breakpad(1, 3000)
@@ -294,49 +226,6 @@ func TestRepairFromBucket(t *testing.T) {
 			_, err := c.blobs.Verify(t.Context(), f.digest())
 			return err == nil
 		})
-	})
-}
-
-func TestBucketIsGone(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		c, f := startBucketCluster(t, 1), breakpad(1, 3000)
-		c.push("first", f)
-		c.backUp()
-		c.keepLocal(time.Second)
-		c.awaitCopies(f, 0)
-		c.objects.Delete(t.Context(), c.row(f).ObjectKey())
-		_, err := c.c.SetBucket(t.Context(), api.SetBucketRequest{URL: buckettest.S3URL("http://127.0.0.1:2")})
-		wantError(t, "an incomplete mirror", err, catalog.ErrConflict)
-
-		for _, key := range c.list("") {
-			c.objects.Delete(t.Context(), key)
-		}
-		c.get(f.lookup())
-		if time.Sleep(5 * time.Second); !c.row(f).Cold {
-			t.Errorf("a server without its disk has changed the row: %+v", c.row(f))
-		}
-
-		c.must(c.c.RemoveBucket(t.Context(), api.RemoveBucketRequest{LoseFiles: true}))
-		c.until("a lost blob", func(api.BucketStatus) bool { return c.confirmed().Lost == 1 })
-		c.push("again", f)
-		c.serves(f)
-		awaitHealthy(t, c.nodes...)
-	})
-}
-
-func TestBucketWithArchivedObject(t *testing.T) {
-	memnet.Simulate(t, func(t *testing.T) {
-		c, f := startBucketCluster(t, 1), breakpad(1, 3000)
-		c.push("first", f, breakpad(2, 3000))
-		c.backUp()
-		c.server.Archived.Store(c.row(f).ObjectKey())
-		if run := c.compare(); run.Archived != 1 || run.Sampled != 1 || run.Bad != 0 {
-			t.Errorf("comparison = %+v, want one of two objects archived", run)
-		}
-		c.until("an alarm", func(st api.BucketStatus) bool { return len(st.Problems) > 0 })
-		c.server.Archived.Store("")
-		c.compare()
-		c.until("no alarm", func(st api.BucketStatus) bool { return len(st.Problems) == 0 })
 	})
 }
 
@@ -359,18 +248,67 @@ func TestBucketBackupWithDeadHolder(t *testing.T) {
 	})
 }
 
-func TestBucketWarnsBeforeSASExpires(t *testing.T) {
+func TestBucketLeaderWithOldKey(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
-		m := newMachine(t, buckettest.NewMemory()).boot()
-		m.link.cut.Store(true) // the stand-in does not speak Azure, and a short outage raises no alarm
-		for _, days := range []int{4, 2} {
-			end := time.Now().AddDate(0, 0, days).UTC().Format(time.RFC3339)
-			os.WriteFile(m.cfg.BucketCredentialsFile, []byte("BlobEndpoint=http://127.0.0.1:1\nsv=2021-08-06&sp=rwdl&se="+end+"&sig=c2ln\n"+strings.Repeat("\n", days)), 0o600)
-			m.leader.Propose(t.Context(), raftfsm.SetBucket{Settings: catalog.BucketSettings{URL: buckettest.AzureURL("http://127.0.0.1:1")}, At: time.Now()})
-			time.Sleep(5 * time.Second)
-			if problems := m.backups.Status().Problems; strings.Contains(fmt.Sprint(problems), "SAS token expires") != (days == 2) {
-				t.Errorf("%d days before the end, the problems are %q", days, problems)
+		c := startBucketCluster(t, 3)
+		c.push("first", breakpad(1, 300))
+		c.backUp()
+		c.testNode, _ = leaderOf(t, c.nodes...)
+		os.WriteFile(c.cfg.BucketCredentialsFile, []byte(strings.Replace(buckettest.S3Credentials, buckettest.AccessKey, "revoked-key", 1)), 0o600)
+		time.Sleep(2 * time.Second)
+		if c.backUp(); c.fsm.Bucket().Upload.Lost > 0 {
+			t.Errorf("backup = %+v", c.fsm.Bucket().Upload)
+		}
+		if leader, _ := leaderOf(t, c.nodes...); leader == c.testNode {
+			t.Error("the node with the old key still leads")
+		}
+	})
+}
+
+func TestBucketBackupOnFullDisk(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c := startBucketCluster(t, 3, func(cfg *Config) { cfg.fs = new(filledDisk) })
+		full, _ := leaderOf(t, c.nodes...)
+		for _, percent := range []float64{95, 99.5} {
+			full.cfg.fs.(*filledDisk).fill(percent)
+			c.backUp()
+			leader, _ := leaderOf(t, c.nodes...)
+			if handedOver, want := leader != full, percent > 99; handedOver != want {
+				t.Errorf("at %.1f%%, the leader has handed over: %t, want %t", percent, handedOver, want)
 			}
+		}
+	})
+}
+
+// TestNodeRestoredFromBucket starts a spare node from the bucket of a cluster at the previous feature level, which keeps running.
+func TestNodeRestoredFromBucket(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c, f, ctx := startBucketCluster(t, 1, func(cfg *Config) { cfg.firstLevel = raftfsm.PreviousFeature }), breakpad(1, 300), t.Context()
+		id := c.push("first", f)
+		c.backUp()
+		spare := &bucketCluster{testNode: newTestNode(t, "spare")}
+		spare.cfg.BucketCredentialsFile, spare.cfg.bucketTransport = c.cfg.BucketCredentialsFile, c.server
+		r, err := offline.Restore(ctx, api.RestoreRequest{
+			Source: c.fsm.Bucket().URL, DataDir: spare.cfg.DataDir, BucketCredentialsFile: c.cfg.BucketCredentialsFile, BucketTransport: c.server,
+		}, nil)
+		if err != nil || r.Lacks() {
+			t.Fatalf("restore = %+v, %v", r, err)
+		}
+		spare.start()
+		awaitHealthyBut(t, spare.testNode)
+		spare.serves(f)
+		spare.push("only on the spare", breakpad(2, 300))
+		awaitHealthy(t, spare.testNode)
+		list, err := spare.c.BucketBackups(ctx)
+		if level := spare.fsm.FeatureLevel(); err != nil || len(list.Backups) == 0 || level != raftfsm.PreviousFeature {
+			t.Errorf("the spare has the feature level %d, and lists the backups %+v, %v", level, list, err)
+		}
+
+		spare.must(spare.c.TakeOverDespiteNewer(ctx))
+		spare.until("an objection", func(st api.BucketStatus) bool { return st.Chain.Objector != "" })
+		plan, err := spare.c.PlanPackages(ctx, api.PlanRequest{Change: api.ChangePurge, Packages: []catalog.PackageID{id}})
+		if !strings.Contains(plan.Bucket, "a second cluster") {
+			t.Errorf("a purge says %q, %v", plan.Bucket, err)
 		}
 	})
 }

@@ -105,10 +105,9 @@ type Config struct {
 	// BucketRole lets the node use the AWS role or the Azure identity of its machine for the bucket.
 	BucketRole bool
 	// BucketCAFile has more certificate authorities for the endpoint of the bucket.
-	BucketCAFile     string
-	bucketTransport  http.RoundTripper // nil except in tests
-	bucketClockError time.Duration     // 0 except in tests
-	firstLevel       int               // lets tests found a cluster at raftfsm.PreviousFeature
+	BucketCAFile    string
+	bucketTransport http.RoundTripper // nil except in tests
+	firstLevel      int               // lets tests found a cluster at raftfsm.PreviousFeature
 
 	// Settings seed the cluster-wide settings when this node creates the cluster.
 	// Later they are compared with the committed ones; a difference is logged for

@@ -4,14 +4,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"testing"
 
 	"github.com/valyala/fasthttp"
 
-	"symkeep/internal/store/blobstore"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/gossip/gossiptest"
+	"symkeep/node/nodetest/clustertest"
 )
 
 // testNet connects the nodes, clients and servers of all tests in virtual time.
@@ -37,16 +36,7 @@ func simulatedNetwork(host *memnet.Host, localAddr string) *network {
 // time. On a disk, the test would mostly wait for them, and would slow down the tests that run in real time.
 func memoryDir(t *testing.T) string {
 	t.Helper()
-	const shared, needed = "/dev/shm", 1 << 30
-	if _, free, err := (blobstore.OS{}).Usage(shared); err != nil || free < needed {
-		return t.TempDir()
-	}
-	dir, err := os.MkdirTemp(shared, "symkeep-test-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
+	return clustertest.MemoryDir(t)
 }
 
 // listen returns a listener on testNet that ends with the test.

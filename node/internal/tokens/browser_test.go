@@ -36,12 +36,14 @@ func TestSessionExpires(t *testing.T) {
 		b, token := newBrowsers(t)
 		long, _ := b.BeginSession(token.Secret, time.Time{})
 		short, _ := b.BeginSession(token.Secret, time.Now().Add(time.Hour))
+		bounded, _ := b.BeginSession(token.Secret, time.Now().Add(2*sessionLife))
 		time.Sleep(time.Hour)
 		wantSession(t, b, "a session of an expired token", short, catalog.ErrNotFound)
 		time.Sleep(sessionLife - time.Hour - time.Second)
 		wantSession(t, b, "a session in its last second", long, nil)
 		time.Sleep(time.Second)
 		wantSession(t, b, "an expired session", long, catalog.ErrNotFound)
+		wantSession(t, b, "an expired session of a token that lasts longer", bounded, catalog.ErrNotFound)
 	})
 }
 

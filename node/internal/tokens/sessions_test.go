@@ -78,6 +78,7 @@ func (o office) session(p oidctest.Provider) string {
 
 func TestLoginReviewsEarlierTokens(t *testing.T) {
 	o := withSignIn(t)
+	admin := createToken(t, o.Registry, api.TokenRequest{Label: "admin", Role: catalog.RoleOperator}).Secret
 	otherSession := o.session(member("bystander", "app"))
 	otherToken := o.create(o.with(otherSession), "laptop", 1, nil).Secret
 	for _, tt := range []struct {
@@ -106,7 +107,7 @@ func TestLoginReviewsEarlierTokens(t *testing.T) {
 			}
 		}
 	}
-	if !isValid(o.Registry, otherSession) || !isValid(o.Registry, otherToken) {
+	if !isValid(o.Registry, admin) || !isValid(o.Registry, otherSession) || !isValid(o.Registry, otherToken) {
 		t.Error("another person has lost a token")
 	}
 }

@@ -3,6 +3,7 @@ package deletion_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -152,4 +153,33 @@ func TestRemovalsWaitForPinnedPush(t *testing.T) {
 			t.Errorf("a purge = %v, want ErrUnavailable", err)
 		}
 	})
+}
+
+// TestLostEventsOutdateThePlan makes more changes than a subscription holds, although none of them is relevant.
+func TestLostEventsOutdateThePlan(t *testing.T) {
+	w := newWorld(t)
+	doomed := w.push(program)
+	plan, _ := w.decide(deletion.Cleanup, doomed)
+	w.storeManyBlobs()
+	if err := plan.Commit(t.Context(), w.Cluster, raftfsm.DeletePackage{Package: doomed}); !errors.Is(err, deletion.ErrOutdated) {
+		t.Errorf("Commit = %v, want %v", err, deletion.ErrOutdated)
+	}
+}
+
+// storeManyBlobs causes more events than a subscription holds.
+func (w *world) storeManyBlobs() {
+	const blobs, atOnce = 5000, 500
+	id := catalog.NewPackageID(time.Now())
+	w.Apply(raftfsm.OpenPackage{ID: id, IdempotencyKey: "many", Product: "other", Version: "1", LeaseMillis: 1000})
+	for first := 0; first < blobs; first += atOnce {
+		files, receipts := raftfsm.AddFiles{Package: id, First: first}, raftfsm.PutReceipts{}
+		for i := first; i < first+atOnce; i++ {
+			d := catalog.Digest{0xff, byte(i >> 8), byte(i)}
+			files.Files = append(files.Files, raftfsm.FileEntry{Path: fmt.Sprint(i), Size: 10, SHA256: d})
+			receipts.Receipts = append(receipts.Receipts, catalog.Receipt{Digest: d, RawSize: 10, Holders: []catalog.NodeID{clustertest.Self},
+				Packed: catalog.Packed{SHA256: d, Size: 5, Container: catalog.ContainerCab}})
+		}
+		w.Apply(files)
+		w.Apply(receipts)
+	}
 }

@@ -34,7 +34,7 @@ func (u *oneUpstreamFile) Supplied() func(catalog.Digest) bool {
 func TestEraser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.push(program)
+		first := w.push(program)
 		secret := w.pushAs("app", "2", library)
 		kept, purged, foreign, unknown := program.digest(), library.digest(), catalog.Digest{8}, catalog.Digest{9}
 		var cache, results, quarantine digestCache
@@ -81,5 +81,12 @@ func TestEraser(t *testing.T) {
 			t.Error("the files of upstreams were not scanned")
 		}
 		want("an hour later", time.Hour, withoutPurged[:2], withoutPurged, withoutPurged)
+
+		// During a backup nothing is retired, but a purge must not wait for it.
+		w.Apply(raftfsm.FreezeRetiring{Millis: time.Hour.Milliseconds()})
+		time.Sleep(time.Minute)
+		w.Apply(raftfsm.PurgePackage{Package: first})
+		w.Apply(raftfsm.Sweep{Limit: raftfsm.MaxSweep})
+		want("after a purge during a freeze", time.Minute, all[2:3], all[2:], all[2:])
 	})
 }

@@ -1,6 +1,7 @@
 package deletion_test
 
 import (
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -61,9 +62,11 @@ func TestOnlyOverduePackagesExpire(t *testing.T) {
 		e.Apply(raftfsm.DeletePackage{Package: trashed})
 		e.Pass(trashTime - time.Hour)
 		e.want("an hour early", false, true, good, trashed, failed)
+		recent := e.pushAs("app", "2", debugFile)
+		e.Apply(raftfsm.DeletePackage{Package: recent})
 		e.Pass(time.Hour)
 		e.want("overdue", false, false, trashed, failed)
-		e.want("overdue", false, true, good)
+		e.want("overdue", false, true, good, recent)
 	})
 }
 
@@ -165,5 +168,23 @@ func TestPurgeForgetsOnlyUnusedRecords(t *testing.T) {
 		if records, err := w.FSM.DependenciesOfChecks("app", "1", ""); err != nil || len(records) != 1-i {
 			t.Errorf("after %d purges, the version has the records %+v, %v, want %d", i+1, records, err, 1-i)
 		}
+	}
+	if checks, err := w.FSM.Checks("app", "1"); err != nil || len(checks) != 1 || !checks[0].Detached {
+		t.Errorf("checks = %+v, %v, want the records detached, because their library is still stored", checks, err)
+	}
+}
+
+func TestRecordsOfPullRequestsEndWithTheirBuilds(t *testing.T) {
+	w := newWorld(t)
+	w.pushAs("engine", "7", library)
+	w.push(laterBuild, commit, "bbbbbbb")
+	id := w.push(program, commit, "aaaaaaa", catalog.LabelChange, "7")
+	dependency := catalog.Dependency{Name: library.name, Keys: []symid.Key{library.key()}}
+	w.Apply(raftfsm.RecordDependencies{Product: "app", Version: "1", Dependencies: []catalog.Dependency{dependency}, Builds: []string{"aaaaaaa"}})
+	purged, _ := w.FSM.Package(id)
+	w.Apply(raftfsm.PurgePackage{Package: id})
+	forgetErr := deletion.ForgetDependenciesOf(t.Context(), w.FSM, w.Cluster, purged)
+	if checks, err := w.FSM.Checks("app", "1"); errors.Join(forgetErr, err) != nil || len(checks) > 0 {
+		t.Errorf("checks = %+v, %v, %v, want none", checks, forgetErr, err)
 	}
 }

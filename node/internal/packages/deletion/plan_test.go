@@ -153,7 +153,7 @@ func TestUnpinAllowsRemovalByID(t *testing.T) {
 		needed := w.push(debugFile, commit, "bbbbbbb")
 		w.Apply(raftfsm.PinPackage{Package: needed, Removable: true})
 		tt.then(w, needed)
-		if _, d := w.decide(deletion.ByID, needed); d.Keep == tt.removable || !d.Protected() {
+		if _, d := w.decide(deletion.ByID, needed); d.Keep == tt.removable || !d.Protected() || !d.AffectsReleases() {
 			t.Errorf("after %s: keep = %t, protected = %t, want %t and true", name, d.Keep, d.Protected(), !tt.removable)
 		}
 		if _, d := w.decide(deletion.Cleanup, needed); !d.Keep {
@@ -180,6 +180,9 @@ func TestUnpinnedMemberNamesItsRelease(t *testing.T) {
 	releases, err := plan.Releases(d, catalog.Scope{})
 	if d.Keep || !d.AffectsReleases() || err != nil || !slices.Equal(releases, []string{"app 1"}) {
 		t.Errorf("after the unpin: keep = %t, releases = %q, %v, want that its removal affects app 1", d.Keep, releases, err)
+	}
+	if reason, err := plan.Reason(d, catalog.Scope{}); reason == "" || err != nil {
+		t.Errorf("Reason = %q, %v, want one", reason, err)
 	}
 }
 
@@ -328,5 +331,75 @@ func TestTrashedMemberIsNotReplacedByLookalikes(t *testing.T) {
 	w.push(binary{library.name, 9, library.artifact})
 	if _, d := w.decide(deletion.Cleanup, trashed); d.Pin == "" {
 		t.Errorf("decision = %+v, want that its release keeps it", d)
+	}
+}
+
+func TestOnlyUnpinnedPackagesAreRemovable(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	member, spare := w.push(library), w.pushAs("app", "2", laterBuild)
+	for id, unpinned := range map[catalog.PackageID]uint64{member: w.FSM.AppliedIndex(), spare: 0} {
+		plan := deletion.NewPlan(w.FSM, deletion.ByID)
+		defer plan.Close()
+		pkg, _ := w.FSM.Package(id)
+		pkg.RemovableIndex = unpinned // before the raise, a node may remember an unpin that another one has undone
+		d, decideErr := plan.DecideOne(t.Context(), pkg)
+		removable, err := plan.IsRemovable(d)
+		if removable || errors.Join(decideErr, err) != nil {
+			t.Errorf("decision = %+v, removable: %t, %v", d, removable, err)
+		}
+	}
+}
+
+func TestPinnedCopyReplacesAnother(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	spare, pinned := w.pushAs("app", "2", debugFile), w.pushAs("app", "3", debugFile, tag, "v3")
+	if plan, _ := w.decide(deletion.Cleanup, pinned, spare); !slices.Equal(plan.Removed(), []catalog.PackageID{spare}) {
+		t.Errorf("the plan removes %v, want only the copy without a pin", plan.Removed())
+	}
+}
+
+func TestTrashKeepsOneOfTwoCopies(t *testing.T) {
+	w := newWorld(t)
+	w.push(program, tag, "v1")
+	first, second, unrelated := w.pushAs("app", "2", debugFile), w.pushAs("app", "3", debugFile), w.pushAs("app", "4", library)
+	for _, id := range []catalog.PackageID{first, second, unrelated} {
+		w.Apply(raftfsm.DeletePackage{Package: id})
+	}
+	for _, id := range []catalog.PackageID{first, second} {
+		if _, d := w.decide(deletion.Cleanup, unrelated, id); d.Keep {
+			t.Errorf("decision = %+v, want that nothing needs it", d)
+		}
+	}
+	if plan, _ := w.decide(deletion.Cleanup, first, second); len(plan.Removed()) != 1 {
+		t.Errorf("the plan removes %v, want one of the two", plan.Removed())
+	}
+}
+
+// TestUpgradeDeletesNoOtherCopy has a member that an old version would have deleted, while it kept another copy of its file.
+func TestUpgradeDeletesNoOtherCopy(t *testing.T) {
+	for level, kept := range map[int]bool{16: true, raftfsm.MaxFeature: false} {
+		w := &world{Cluster: clustertest.NewAt(t, level), t: t}
+		nightly, member := w.pushAs("app", "nightly", debugFile), w.push(debugFile)
+		w.push(program, tag, "v1")
+		w.Apply(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
+		if _, d := w.decide(deletion.ByRule, nightly, member); d.Keep != kept {
+			t.Errorf("pushed at level %d: decision = %+v, want it kept: %t", level, d, kept)
+		}
+	}
+}
+
+// TestTrashOfEarlierReleaseIsKept has a package that a rule deleted before the upgrade let its tag pin it.
+func TestTrashOfEarlierReleaseIsKept(t *testing.T) {
+	w := &world{Cluster: clustertest.NewAt(t, 19), t: t}
+	tagged, untagged := w.push(program, tag, "1"), w.pushAs("app", "2", laterBuild)
+	for _, id := range []catalog.PackageID{tagged, untagged} {
+		w.Apply(raftfsm.DeletePackage{Package: id, Rules: w.FSM.Settings().RetentionSum()})
+	}
+	w.Apply(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
+	w.Apply(raftfsm.ChangeSettings{PinTags: &[]string{"v*"}})
+	if plan, d := w.decide(deletion.Cleanup, tagged, untagged); !slices.Equal(plan.Removed(), []catalog.PackageID{untagged}) {
+		t.Errorf("decision = %+v, and the plan removes %v, want only the package without a tag", d, plan.Removed())
 	}
 }

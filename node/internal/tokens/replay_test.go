@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/api"
@@ -91,4 +93,26 @@ func TestLostRuleRemovals(t *testing.T) {
 	wantRules("added-again", "newer", "removed")
 	c.Apply(raftfsm.RemoveMember{ID: clustertest.Away})
 	wantRules("added-again", "newer")
+}
+
+// TestRevocationsAreRepeatedWithoutRequest expects that the other members learn of a lost revocation as soon as there is a leader.
+func TestRevocationsAreRepeatedWithoutRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		token := createToken(t, newRegistry(c), api.TokenRequest{Label: "leaked", Role: catalog.RoleReader})
+		var revocation audit.Entry
+		revocation.RevokedTokens = []string{token.ID}
+		r, elected := restartWith(t, c, revocation), time.Now().Add(5*time.Second)
+		r.cfg.Joined = func() error {
+			if time.Now().Before(elected) {
+				return catalog.ErrUnavailable
+			}
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := r.Run(ctx); err != nil || isValid(newRegistry(c), token.Secret) {
+			t.Errorf("Run = %v, want that the catalog has lost the token", err)
+		}
+	})
 }

@@ -2,15 +2,18 @@ package tokens
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
@@ -197,6 +200,78 @@ func TestLogoutsAreLimited(t *testing.T) {
 			if errors.Is(err, catalog.ErrUnavailable) != (i == logoutsPerMinute) {
 				t.Fatalf("logout %d = %v", i+1, err)
 			}
+		}
+	})
+}
+
+func TestJobsOfOneRunShareToken(t *testing.T) {
+	o := newOffice(t)
+	rule := addRule(t, o.Registry, newRule(o.issuer.URL, catalog.RolePusher, "repository_id=42", "app"))
+	logIn := func(run string) catalog.Token {
+		token, err := exchange(t, o.Registry, o.issuer.Token(map[string]any{"run_id": run}))
+		if err != nil || !strings.HasPrefix(token.Label, jobLabel) || !IsForJob(token) || token.MayChange("tool") {
+			t.Fatalf("token = %+v, %v, want a short-lived one of a job, for one product", token, err)
+		}
+		return token
+	}
+	first := logIn("1")
+	if logIn("1").Hash != first.Hash || logIn("2").Hash == first.Hash {
+		t.Error("want one token for each run")
+	}
+	removeRule(t, o.Registry, rule)
+	_, err := exchange(t, o.Registry, o.issuer.Token(map[string]any{"run_id": "1"}))
+	wantError(t, "a login without the rule", err, api.ErrRefused)
+}
+
+// TestIssuerIsDown expects an error after which a job tries again.
+func TestIssuerIsDown(t *testing.T) {
+	o := newOffice(t)
+	o.issuer.Close()
+	addRule(t, o.Registry, newRule(o.issuer.URL, catalog.RolePusher, "repository_id=42"))
+	if _, err := exchange(t, o.Registry, o.issuer.Token(nil)); !errors.Is(err, catalog.ErrUnavailable) || errors.Is(err, api.ErrRefused) {
+		t.Errorf("error = %v, want only ErrUnavailable", err)
+	}
+}
+
+func TestRevokeOwnTokensAndOwners(t *testing.T) {
+	o := newOffice(t)
+	o.allow(1, reader(false))
+	admin := createToken(t, o.Registry, api.TokenRequest{Label: "ann", Role: catalog.RoleOperator})
+	ann := o.signIn("1", "ann")
+	laptop, desk := o.create(ann, "laptop", 1, nil), o.create(ann, "desk", 1, nil)
+	_, err := o.RevokePersonalToken(ann, api.RevokePersonalTokenRequest{ID: laptop.ID})
+	if err != nil || isValid(o.Registry, laptop.Secret) || !isValid(o.Registry, desk.Secret) {
+		t.Errorf("RevokePersonalToken = %v, want it to revoke exactly one token", err)
+	}
+	_, err = o.RevokeTokens(t.Context(), api.RevokeRequest{Owner: "bob"})
+	wantError(t, "an unknown owner", err, catalog.ErrNotFound)
+	_, err = o.RevokeTokens(t.Context(), api.RevokeRequest{Owner: "ann"})
+	if err != nil || isValid(o.Registry, desk.Secret) || !isValid(o.Registry, admin.Secret) {
+		t.Errorf("RevokeTokens = %v, want it to revoke only the tokens that ann owns", err)
+	}
+}
+
+func TestJobTokensOverTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegistry(clustertest.New(t))
+		logIn := func(label string) api.TokenResponse {
+			who := holder{label: label, login: audit.Login{Rules: []string{"0123456789ab"}}}
+			token, err := r.jobToken(t.Context(), "issuer", who, catalog.Grant{Role: catalog.RoleOperator})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return token
+		}
+		first := logIn("run")
+		if row, err := r.Token(access.Hash(first.Secret)); err != nil || len(row.LoginRules) != 1 {
+			t.Errorf("token = %+v, %v, want an operator's login to name its rule", row, err)
+		}
+		for i := range jobTokensMinute - 1 {
+			logIn(fmt.Sprint(i))
+		}
+		time.Sleep(jobTokenLife - jobTokenReuse + time.Minute)
+		if logIn("run").Secret == first.Secret {
+			t.Error("a job gets a token that expires soon")
 		}
 	})
 }

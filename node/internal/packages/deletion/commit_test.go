@@ -168,7 +168,7 @@ func TestLostEventsOutdateThePlan(t *testing.T) {
 
 // storeManyBlobs causes more events than a subscription holds.
 func (w *world) storeManyBlobs() {
-	const blobs, atOnce = 5000, 500
+	const blobs, atOnce = 8500, 500
 	id := catalog.NewPackageID(time.Now())
 	w.Apply(raftfsm.OpenPackage{ID: id, IdempotencyKey: "many", Product: "other", Version: "1", LeaseMillis: 1000})
 	for first := 0; first < blobs; first += atOnce {

@@ -241,7 +241,7 @@ func TestFollow(t *testing.T) {
 			}
 			return false
 		}
-		if got := runAt(ctx, t, c.url, time.Minute, s.root, "--follow"); got.code != 0 || got.LeftOut != 0 {
+		if got := runAt(ctx, t, c.url, patience, s.root, "--follow"); got.code != 0 || got.LeftOut != 0 {
 			t.Errorf("import --follow = exit %d with %s, want 0", got.code, got.text)
 		}
 		wantServed(t, c, "at the end", first, late, loose, last)
@@ -268,8 +268,8 @@ func TestTwoImporters(t *testing.T) {
 			return false
 		}
 		var importers sync.WaitGroup
-		importers.Go(func() { runAt(t.Context(), t, c.url, time.Minute, s.root) })
-		got := runAt(t.Context(), t, c.url, time.Minute, s.root, "--mount", `\\builds\drop=`+share.root)
+		importers.Go(func() { runAt(t.Context(), t, c.url, patience, s.root) })
+		got := runAt(t.Context(), t, c.url, patience, s.root, "--mount", `\\builds\drop=`+share.root)
 		importers.Wait()
 		if got.code != 0 {
 			t.Errorf("import = exit %d with %s, want 0", got.code, got.text)

@@ -127,16 +127,19 @@ type privateNames struct {
 	Command   string
 }
 
-// run imports while no other importer runs, so it does not wait for open packages.
+// patience is how long an importer waits for the open package of another one. A longer time only costs more polls.
+const patience = 4 * time.Second
+
+// run imports while no other importer runs, so it hardly waits for open packages.
 func run(t *testing.T, c *cluster, args ...string) outcome {
 	t.Helper()
-	return runAt(t.Context(), t, c.url, time.Millisecond, args...)
+	return runAt(t.Context(), t, c.url, time.Second, args...)
 }
 
 func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duration, args ...string) outcome {
 	t.Helper()
 	var out bytes.Buffer
-	cmd := importer.CommandWith(ops.Env{Stdout: &out, Stderr: io.Discard}, time.Millisecond, abandoned)
+	cmd := importer.CommandWith(ops.Env{Stdout: &out, Stderr: io.Discard}, 100*time.Millisecond, abandoned)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	ops.ServersOf(cmd.Flags()).UseDialer(realnode.Network.DialContext)
 	cmd.SetArgs(slices.Concat(args, []string{"--json", "--server", url}))

@@ -163,7 +163,7 @@ func TestFollowPool(t *testing.T) {
 			}
 			return false
 		}
-		if got := runAt(ctx, t, c.url, time.Minute, s.root, "--follow"); got.code != 0 {
+		if got := runAt(ctx, t, c.url, patience, s.root, "--follow"); got.code != 0 {
 			t.Errorf("import --follow = exit %d with %s, want 0", got.code, got.text)
 		}
 		wantVersions(t, c, "at the end", "till 2 1", "till 2 1", "till 3 1")

@@ -208,7 +208,7 @@ func (h *history) interrupt() {
 		return true
 	})
 	args, mounted := h.arguments()
-	got := runAt(ctx, h.t, door.URL, time.Millisecond, args...)
+	got := runAt(ctx, h.t, door.URL, time.Second, args...)
 	door.Close() // waits for the requests of the run
 	h.check(got, mounted && ctx.Err() == nil)
 }
@@ -220,7 +220,7 @@ func (h *history) importTwice() {
 	for i := range got {
 		var args []string
 		args, mounted[i] = h.arguments()
-		both.Go(func() { got[i] = runAt(h.t.Context(), h.t, h.c.url, 4*time.Second, args...) })
+		both.Go(func() { got[i] = runAt(h.t.Context(), h.t, h.c.url, patience, args...) })
 	}
 	both.Wait()
 	for i := range got {

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -59,6 +60,7 @@ var shared struct {
 func Main(m *testing.M) int {
 	// The first header starts the goroutine in which fasthttp updates its date. It never ends, so no simulation may own it.
 	new(fasthttp.ResponseHeader).Header()
+	debug.SetGCPercent(400) // the heaps are small, so the collector would run all the time
 	status := childtest.Main(m, node.ValidateChild)
 	if shared.node == nil {
 		return status

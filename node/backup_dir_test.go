@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/node/nodetest/clustertest"
 	"symkeep/node/nodetest/machinetest"
 )
 
@@ -26,7 +27,7 @@ func (c *bucketCluster) untilWell() {
 func TestBackupDirInCluster(t *testing.T) {
 	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
-		c, dir, local := &bucketCluster{}, memoryDir(t), memoryDir(t)
+		c, dir, local := &bucketCluster{}, clustertest.MemoryDir(t), clustertest.MemoryDir(t)
 		var mounts [3]machinetest.Mount
 		mounts[2].Show(local)
 		for i := range mounts {

@@ -29,6 +29,7 @@ import (
 	"symkeep/internal/validate"
 	"symkeep/node/internal/cluster/consensus"
 	"symkeep/node/nodetest/childtest"
+	"symkeep/node/nodetest/clustertest"
 	"symkeep/raftfsm"
 )
 
@@ -70,7 +71,7 @@ type testNode struct {
 // newTestNode prepares a node on testNet, for a test in virtual time. Nothing runs yet.
 func newTestNode(t *testing.T, name string) *testNode {
 	t.Helper()
-	dir := memoryDir(t)
+	dir := clustertest.MemoryDir(t)
 	n := &testNode{t: t, log: &lockedBuffer{}, mood: filepath.Join(dir, "mood")}
 	n.cfg = DefaultConfig()
 	n.cfg.DataDir, n.cfg.Name = filepath.Join(dir, "data"), name

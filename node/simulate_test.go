@@ -10,7 +10,6 @@ import (
 
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/gossip/gossiptest"
-	"symkeep/node/nodetest/clustertest"
 )
 
 // testNet connects the nodes, clients and servers of all tests in virtual time.
@@ -30,13 +29,6 @@ func simulatedNetwork(host *memnet.Host, localAddr string) *network {
 		listen: host.Listen, listenGossip: gossiptest.Listen(host), dial: host.DialContext,
 		listenLocal: func(string) (net.Listener, error) { return testNet.Listen("tcp", localAddr) },
 	}
-}
-
-// memoryDir is t.TempDir, but in memory if the system has room there. A node syncs thousands of writes in a minute of virtual
-// time. On a disk, the test would mostly wait for them, and would slow down the tests that run in real time.
-func memoryDir(t *testing.T) string {
-	t.Helper()
-	return clustertest.MemoryDir(t)
 }
 
 // listen returns a listener on testNet that ends with the test.

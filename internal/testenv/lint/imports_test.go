@@ -54,7 +54,7 @@ var importers = map[string][]string{
 	"github.com/hashicorp/memberlist":  {"node/internal/cluster/gossip", "node/internal/cluster/gossip/gossiptest"},
 	"github.com/hashicorp/raft":        {"raftfsm", "node", "node/internal/cluster", "node/internal/report", "node/nodetest", "node/offline", "e2e"},
 	"github.com/hashicorp/raft-boltdb": {"raftfsm", "node/internal/cluster/raftstore"},
-	"github.com/valyala/fasthttp":      {"symhttp", "node", "node/nodetest/realnode", "e2e"}, // node and realnode only to prepare virtual time
+	"github.com/valyala/fasthttp":      {"symhttp", "node", "node/nodetest/partstest", "node/nodetest/realnode", "e2e"}, // node and its helpers only to prepare virtual time
 	"github.com/spf13/cobra":           {"cmd", "ops"},
 	"github.com/spf13/pflag":           {"cmd", "ops"},
 	"github.com/wneessen/go-mail":      {"internal/notify"},

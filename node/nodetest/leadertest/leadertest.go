@@ -53,7 +53,7 @@ func New(t *testing.T) *Node {
 		Self: clustertest.Self, Name: string(clustertest.Self), Started: time.Now(), FSM: fsm, Members: n.Members, Peers: n.Peers,
 		Excluded: fine, Stopping: fine, Incomplete: fine, Refuses: func(raftfsm.Command) error { return nil },
 	})
-	go n.Link.Suspended.Run(t.Context()) //nolint:errcheck // it only returns nil
+	go func() { _ = n.Link.Suspended.Run(t.Context()) }() // it only returns nil
 	return n
 }
 

@@ -132,7 +132,7 @@ func (s *Server) PushWith(limit catalog.Limit, product, version string, f File) 
 func gzipOf(b []byte) *bytes.Buffer {
 	var archive bytes.Buffer
 	z := gzip.NewWriter(&archive)
-	z.Write(b)
+	_, _ = z.Write(b) // a buffer cannot fail
 	z.Close()
 	return &archive
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -53,11 +52,11 @@ import (
 // Network connects the servers, upstreams and clients of all tests.
 var Network memnet.Network
 
-// Main runs the tests of a package, or the child process of one of their servers.
-func Main(m *testing.M) {
+// Main runs the tests of a package, or the child process of one of their servers. It returns the exit status.
+func Main(m *testing.M) int {
 	http.DefaultTransport = Network.Client().Transport
 	new(fasthttp.ResponseHeader).Header() // starts fasthttp's date goroutine, which never ends, so no test may own it
-	os.Exit(childtest.Main(m, child.Main))
+	return childtest.Main(m, child.Main)
 }
 
 // A Server is the only member of its cluster. It stops when its test ends.

@@ -1,9 +1,10 @@
 package upstream_test
 
 import (
+	"os"
 	"testing"
 
 	"symkeep/node/nodetest/partstest"
 )
 
-func TestMain(m *testing.M) { partstest.Main(m) }
+func TestMain(m *testing.M) { os.Exit(partstest.Main(m)) }

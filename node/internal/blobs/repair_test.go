@@ -38,6 +38,7 @@ func TestRepairBlob(t *testing.T) {
 		if m.Store.Has(lost.Digest) || m.Store.Has(other.Digest) {
 			t.Error("a rejected file was stored")
 		}
+		m.Check(repair(other.Digest, m.Read(m.Row(other).ObjectKey()))) // the same form does no harm
 		m.Serves(other)
 		if err := repair(lost.Digest, packed); err != nil {
 			t.Fatal(err)

@@ -78,6 +78,13 @@ func TestBackupNeedsOwnChain(t *testing.T) {
 	}
 }
 
+func TestKeptBackupDisplacesNobody(t *testing.T) {
+	run(t, "unlinked", func(f *fixture) {
+		f.keep(f.put(catalog.CatalogKey(time.Now()), f.catalogOfClone()))
+		f.save()
+	})
+}
+
 func TestOnlyLeaderRepairsChain(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		run(t, fmt.Sprint(leads), func(f *fixture) {

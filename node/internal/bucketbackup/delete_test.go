@@ -57,6 +57,7 @@ func TestDeleteBlobs(t *testing.T) {
 		"kept backup corrupt":  func(f *fixture, key string) { f.keep(f.put(key, "corrupt")) },
 		"kept backup missing":  func(f *fixture, _ string) { f.keep(catalog.CatalogKey(time.Now())) },
 		"owner just repaired":  func(f *fixture, _ string) { f.put(catalog.OwnerKey, "\x00") },
+		"owner just replaced":  func(f *fixture, _ string) { f.must(f.store.Delete(f.t.Context(), catalog.OwnerKey)) },
 		"link just repaired":   func(f *fixture, _ string) { f.put(f.newestLinkKey(), "{") },
 		"newest link unconfirmed": func(f *fixture, _ string) {
 			f.must(f.store.Delete(f.t.Context(), f.newestLinkKey()))

@@ -176,6 +176,19 @@ func TestMoveNeedsCompleteCopy(t *testing.T) {
 	}
 }
 
+func TestSwitchKeepsOnlyCopies(t *testing.T) {
+	run(t, "no member has the blob", func(f *fixture) {
+		blob := f.leaveOnDeadMember()
+		f.cluster.Apply(raftfsm.DropHolders{Node: clustertest.Away, Digests: []catalog.Digest{blob.Digest}})
+		f.removeAway()
+		other := f.fillOther(nil)
+		f.wantSet(api.SetBucketRequest{URL: otherURL}, catalog.ErrConflict)
+		if owner, _ := other.Owner(f.t.Context()); owner != "" {
+			f.t.Errorf("the rejected bucket has got the owner %q", owner)
+		}
+	})
+}
+
 func TestWhatSettingsFileMayChange(t *testing.T) {
 	apply := func(f *fixture, want catalog.BucketSettings) error {
 		c, err := f.CheckWanted(f.t.Context(), f.Catalog.Bucket(), want)

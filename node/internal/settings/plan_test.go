@@ -126,8 +126,13 @@ func TestFileEffects(t *testing.T) {
 			{upstream + "never: [c*, d*], offers: [a*, b*]}]", "may receive file names"},
 			{"upstreams: [{name: sdk, url: 'http://127.0.0.1:2', never: [c*]}]", "no more files from sdk"},
 			{"upstreams: [{name: sdk, url: 'http://127.0.0.1:2', never: [c*]}, {name: mine, url: 'http://127.0.0.1:3', own: true}]", "mine may receive"},
+			{"upstreams: [{name: mine, url: 'http://127.0.0.1:4', own: true}]", "mine may receive"},
+			{"trust: [{issuer: 'http://127.0.0.1:1', claims: {a: b, ref: v*}, role: reader}]", "admits logins"},
 		} {
 			n.wantEffect(tt.file, tt.effect)
+		}
+		if shown := n.show(); strings.Contains(shown, "literal-claims") {
+			t.Errorf("the * in a new trust rule is no wildcard:\n%s", shown)
 		}
 		if s := n.FSM.Settings(); s.Replicas != 4 || !slices.Equal(s.IgnoredModules, []string{"a.pdb"}) {
 			t.Errorf("absent sections have changed: %+v", s)
@@ -176,6 +181,9 @@ func TestFileSecrets(t *testing.T) {
 			n.mustApply(strings.Replace(fmt.Sprintf(format, here), "name: a", "name: b", 1))
 			n.refuses(fmt.Sprintf(format, there), "never sends it to a new one", command)
 		}
+		direct := "upstreams: [{name: a, url: '" + here + "', own: true, secret: sdk"
+		n.mustApply(direct + "}]")
+		n.refuses(direct+", proxy: '"+there+"'}]", "never sends it to a new one")
 	})
 }
 
@@ -203,6 +211,7 @@ func TestFileCallers(t *testing.T) {
 		if _, err := n.Tokens.CreateToken(ctx, api.TokenRequest{Label: "admin", Role: catalog.RoleOperator}); err != nil {
 			t.Fatal(err)
 		}
+		n.mustApply("access: {api: open, sources: token}") // the caller keeps its access
 		n.refuses("access: {api: token}", "your own access", "symkeep cluster access")
 		rule := func(label, claims string) string {
 			return fmt.Sprintf("\n- {label: %s, issuer: %s, role: operator, claims: {%s}}", label, issuer.URL, claims)

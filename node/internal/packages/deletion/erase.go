@@ -20,7 +20,7 @@ const (
 
 // A Cache stores data that was made from blobs.
 type Cache interface {
-	Erase(selected func(catalog.Digest) bool)
+	Erase(func(catalog.Digest) bool)
 }
 
 // An UpstreamCache stores the files of upstreams.

@@ -21,7 +21,10 @@ import (
 type Settings struct {
 	*Service
 	Node   string // the name of this node
-	Leader Leader
+	Leader interface {
+		cluster.Client
+		Joined() error
+	}
 	// AwaitVisible returns when every node has applied a log entry, or has stopped serving.
 	AwaitVisible func(ctx context.Context, index uint64) (expired []string)
 	FindKeys     func(context.Context, []api.FindQuery) ([]api.FindResponse, error)
@@ -144,10 +147,4 @@ func (s Settings) check(c raftfsm.Command) error {
 		return fmt.Errorf("%s %w", feature, err)
 	}
 	return nil
-}
-
-// A Leader commits changes, once this node has joined a cluster.
-type Leader interface {
-	cluster.Client
-	Joined() error
 }

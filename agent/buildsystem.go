@@ -2,10 +2,10 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/validate"
 )
 
@@ -55,8 +55,8 @@ func isNamedBuildSystemFile(f File) bool {
 func checkNamedFilesDecided(files []File, elsewhere map[missing]presence) error {
 	for m, p := range elsewhere {
 		if p == undecided && isNamedBuildSystemFile(files[m.file]) {
-			return fmt.Errorf("%s: its debug file is not in this push, and the server could not confirm that it has it: "+
-				"add the debug file, or push this file separately from its build directory: %w", files[m.file].Path, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "%s: its debug file is not in this push, and the server could not confirm that it has it: "+
+				"add the debug file, or push this file separately from its build directory", files[m.file].Path)
 		}
 	}
 	return nil

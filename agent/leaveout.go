@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/validate"
 )
@@ -50,7 +51,7 @@ func (s *scanner) readOrLeaveOut(ctx context.Context, no int) error {
 	f := &s.files[no]
 	f.Ignored = true
 	s.members[no] = nil
-	s.report.Report(Event{Event: EventLeftOut, Path: f.Path, Message: catalog.Text(err)})
+	s.report.Report(Event{Event: EventLeftOut, Path: f.Path, Message: errmsg.Line(err)})
 	return nil
 }
 

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/sleep"
 )
@@ -169,7 +169,7 @@ func (u *partUpload) send(ctx context.Context, s Server) error {
 			u.reportSent(u.file, u.file.Size)
 			return nil
 		case found.Offset < 0 || found.Offset >= u.file.Size:
-			return fmt.Errorf("%s: the server reported the invalid upload offset %d for the %d-byte file %s: %w", s.Base(), found.Offset, u.file.Size, u.file.Path, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "%s: the server reported the invalid upload offset %d for the %d-byte file %s", s.Base(), found.Offset, u.file.Size, u.file.Path)
 		case found.OtherSender:
 			u.recordWait(found.Offset)
 			if !u.waitedTooLong {
@@ -198,7 +198,7 @@ func (u *partUpload) findStart(ctx context.Context, s Server, start blob.Part) (
 			return found, ctx.Err()
 		}
 	}
-	return blob.Progress{}, fmt.Errorf("%s: the node is busy with other uploads: %w", s.Base(), catalog.ErrUnavailable)
+	return blob.Progress{}, errmsg.Errorf(catalog.ErrUnavailable, "%s: the node is busy with other uploads", s.Base())
 }
 
 // recordWait records that another push has uploaded the file up to offset. The node replaces a stalled sender by itself, but the

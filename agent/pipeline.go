@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/watchdog"
 )
 
@@ -183,7 +184,7 @@ func (p *push) sendBody(ctx context.Context, s Server, content []byte, settle ti
 	}}
 	err := dog.Explain(request(ctx, api.PartBody{Reader: body, Size: size}))
 	if errors.Is(err, watchdog.ErrStalled) {
-		return fmt.Errorf("%s: %w: %w", s.Base(), err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%s: %w", s.Base(), err)
 	}
 	return err
 }
@@ -206,7 +207,7 @@ func (r *progressReader) Read(p []byte) (int, error) {
 }
 
 // errLost means that a node no longer has parts that it had accepted, for example after a restart.
-var errLost = fmt.Errorf("the node has lost earlier parts: %w", catalog.ErrUnavailable)
+var errLost = errmsg.Errorf(catalog.ErrUnavailable, "the node has lost earlier parts")
 
 // lostError wraps errLost with the server's address and the file's path.
 func (p *pipeline) lostError() error {

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
@@ -114,7 +115,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("probe interval %s is too short, the minimum is 10ms", c.Probe))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("%s: %w", strings.ReplaceAll(err.Error(), "\n", "; "), ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return nil
 }
@@ -161,7 +162,7 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 		return api.Result{}, err
 	}
 	if len(list) == 0 {
-		return api.Result{}, fmt.Errorf("no server specified: %w", ErrUsage)
+		return api.Result{}, errmsg.Errorf(ErrUsage, "no server specified")
 	}
 	if cfg.Token != "" {
 		if err := useToken(list, cfg.Token); err != nil {
@@ -342,7 +343,7 @@ func (p *push) fill(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("package %s: the cluster is still missing %d blobs after %d commit attempts, including %s: %w", p.id, len(lacking), commitRounds, lacking[0], catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "package %s: the cluster is still missing %d blobs after %d commit attempts, including %s", p.id, len(lacking), commitRounds, lacking[0])
 }
 
 func (p *push) announce(ctx context.Context) ([]catalog.Digest, error) {

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
@@ -281,7 +282,7 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		if f.Ignored = validate.Ignored(f.subject(0), f.Identity); f.Ignored {
 			return nil
 		}
-		return fmt.Errorf("the file size of %d bytes exceeds the limit of %d (4 TiB): skip the file with --exclude: %w", f.Size, catalog.MaxFileBytes, ErrUsage)
+		return errmsg.Errorf(ErrUsage, "the file size of %d bytes exceeds the limit of %d (4 TiB): skip the file with --exclude", f.Size, catalog.MaxFileBytes)
 	}
 	installer, err := s.dir.IsInstaller(ctx, file, f.Size, f.Path)
 	if err != nil {
@@ -362,13 +363,13 @@ func (s *scanner) summary(paths []string) error {
 	}
 	switch {
 	case len(s.files) == 0 && e.Excluded > 0:
-		return fmt.Errorf("%s: all files are excluded: %w", strings.Join(paths, ", "), ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s: all files are excluded", strings.Join(paths, ", "))
 	case len(s.files) == 0:
-		return fmt.Errorf("%s: no files found: %w", strings.Join(paths, ", "), ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s: no files found", strings.Join(paths, ", "))
 	case e.Files == 0:
-		return nothingError{fmt.Errorf("nothing to push: %s: found %s, but no symbol files or executables: %w", strings.Join(paths, ", "), render.Count(e.Ignored, "file"), ErrUsage)}
+		return nothingError{errmsg.Errorf(ErrUsage, "nothing to push: %s: found %s, but no symbol files or executables", strings.Join(paths, ", "), render.Count(e.Ignored, "file"))}
 	case e.Files > catalog.MaxFiles:
-		return fmt.Errorf("found %d files, but a package can contain at most %d: split them across several pushes: %w", e.Files, catalog.MaxFiles, ErrUsage)
+		return errmsg.Errorf(ErrUsage, "found %d files, but a package can contain at most %d: split them across several pushes", e.Files, catalog.MaxFiles)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -120,7 +121,7 @@ func (p *servers) doResumable(ctx context.Context, what string, offset func() in
 		}
 		idle := now.Sub(p.lastProgress())
 		if idle >= p.timeout {
-			return fmt.Errorf("%s: giving up after no progress for %s: %w: %w", what, idle.Round(time.Second), r.err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "%s: giving up after no progress for %s: %w", what, idle.Round(time.Second), r.err)
 		}
 		if !sleep.For(ctx, min(pause, p.timeout-idle)) {
 			return context.Cause(ctx)
@@ -163,7 +164,7 @@ func (p *servers) round(ctx context.Context, f func(context.Context, Server) err
 			denied = append(denied, err)
 		}
 		goOn = func() {
-			p.report.Report(Event{Event: EventRetry, Server: p.list[no].Base(), Message: catalog.Text(err)})
+			p.report.Report(Event{Event: EventRetry, Server: p.list[no].Base(), Message: errmsg.Line(err)})
 		}
 		wrong := errors.Is(err, api.ErrWrongServer)
 		if !wrong || !isRefusedConnection(r.err) { // of the two, the one that is away may come back
@@ -226,7 +227,7 @@ func (p *servers) served() bool {
 // A node that belongs to none yet is on its way into one: another may serve.
 func (p *servers) learn(no int, cluster catalog.ClusterID) error {
 	if cluster == "" {
-		return fmt.Errorf("%s: the node has not joined a cluster yet: %w", p.list[no].Base(), catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%s: the node has not joined a cluster yet", p.list[no].Base())
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -331,7 +332,7 @@ func isProxyError(err error) bool {
 
 // errNoState is the error for a successful response without the state of the package, such as a proxy's maintenance notice in JSON.
 func errNoState(s Server) error {
-	return fmt.Errorf("%s: the response contains no package state, so it probably came from a proxy: %w", s.Base(), catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "%s: the response contains no package state, so it probably came from a proxy", s.Base())
 }
 
 func isStubborn(err error) bool {

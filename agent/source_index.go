@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/srcindex"
 	"symkeep/internal/render"
@@ -28,7 +29,7 @@ func (s *Sources) server() (string, error) {
 	}
 	server, err := srcindex.ServerURL(s.Index)
 	if err != nil {
-		return "", fmt.Errorf("source index: %w: %w", err, ErrUsage)
+		return "", errmsg.Errorf(ErrUsage, "source index: %w", err)
 	}
 	return server, nil
 }

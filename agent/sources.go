@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/render"
 	"symkeep/internal/symfile/dwarf/functions"
@@ -37,7 +38,7 @@ type SourceRoot struct{ From, To string }
 func ParseSourceRoot(text string) (SourceRoot, error) {
 	from, to, ok := strings.Cut(text, "=")
 	if !ok || from == "" || to == "" {
-		return SourceRoot{}, fmt.Errorf("invalid source root %q: expected FROM=TO, where FROM is a directory in the debug info and TO is a local directory: %w", text, ErrUsage)
+		return SourceRoot{}, errmsg.Errorf(ErrUsage, "invalid source root %q: expected FROM=TO, where FROM is a directory in the debug info and TO is a local directory", text)
 	}
 	if short := strings.TrimRight(from, `/\`); short != "" {
 		from = short

@@ -125,7 +125,7 @@ func (n *narrator) text(e Event) string {
 				n.retry = map[[2]string]bool{}
 			}
 			n.retry[kind] = true
-			return "retrying: " + render.ErrorText(e.Message)
+			return "retrying: " + e.Message
 		}
 	case EventCommitted:
 		return fmt.Sprintf("committed package %s", e.Package)

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 )
@@ -109,8 +110,8 @@ func (p *push) overdue(st api.PackageStatus, idle time.Duration) error {
 	if st.State == catalog.StateGood {
 		what = "good, but not yet confirmed by all nodes"
 	}
-	return fmt.Errorf("package %s: %s, and nothing moved for %s; the package remains committed, so check it later with `symkeep package show %s`: %w",
-		p.id, what, idle.Round(time.Second), p.id, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "package %s: %s, and nothing moved for %s; the package remains committed, so check it later with `symkeep package show %s`",
+		p.id, what, idle.Round(time.Second), p.id)
 }
 
 // VerdictOf is the verdict that a package's state stands for; a stuck one has none.

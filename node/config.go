@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
 	"symkeep/node/internal/cluster/consensus"
@@ -169,7 +169,7 @@ func DefaultConfig() Config {
 func (c *Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) {
-		errs = append(errs, fmt.Errorf(format+": %w", append(args, catalog.ErrInvalid)...))
+		errs = append(errs, errmsg.Errorf(catalog.ErrInvalid, format, args...))
 	}
 	if c.DataDir == "" {
 		bad("data-dir is empty")

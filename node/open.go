@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/quietlog"
@@ -40,8 +41,8 @@ func New(cfg Config) (n *Node, err error) {
 		return nil, err
 	}
 	if len(cfg.ValidatorCommand) == 0 {
-		return nil, fmt.Errorf("Config.ValidatorCommand is empty, so this node cannot validate packages: set it to a command that calls node.ValidateChild, "+
-			"as in the node package's example: %w", catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "Config.ValidatorCommand is empty, so this node cannot validate packages: set it to a command that calls node.ValidateChild, "+
+			"as in the node package's example")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -89,7 +90,7 @@ func (n *Node) openStores() (err error) {
 		return err
 	}
 	if c := n.fsm.ClusterID(); c != "" && c != n.id.Cluster {
-		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file: %w", n.cfg.DataDir, n.id.Cluster, c, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file", n.cfg.DataDir, n.id.Cluster, c)
 	}
 	all := n.fsm.Members()
 	owner := datadir.KeyUser{ID: n.id.Node, Cluster: n.ClusterID, Member: len(all) > 0, Single: len(all) == 1 && all[0].ID == n.id.Node}

@@ -1,12 +1,12 @@
 package node
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/datadir"
 )
@@ -47,8 +47,8 @@ func (c *Config) applyStandalone() {
 // address to its peers.
 func (n *Node) checkStandalone() error {
 	if n.cfg.standalone && n.fsm.MemberCount() > 1 {
-		return fmt.Errorf("data directory %s belongs to a cluster that has other members: start the node with its usual settings, including --advertise: %w",
-			n.cfg.DataDir, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "data directory %s belongs to a cluster that has other members: start the node with its usual settings, including --advertise",
+			n.cfg.DataDir)
 	}
 	return nil
 }

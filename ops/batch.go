@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 )
 
@@ -159,10 +160,10 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 			changed++
 		case b.becameProtected(ctx, id, err):
 			b.skipped++
-			render.Wrap(b.env.Stderr, "skipped: ", render.ErrorText(catalog.Text(err)))
+			render.Wrap(b.env.Stderr, "skipped: ", errmsg.Line(err))
 		case errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
 			failed++
-			render.Wrap(b.env.Stderr, "", render.ErrorText(catalog.Text(err)))
+			render.Wrap(b.env.Stderr, "", errmsg.Line(err))
 		default:
 			return err
 		}

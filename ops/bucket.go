@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/sleep"
@@ -62,7 +62,7 @@ func bucketSetCommand(env Env) *cobra.Command {
 		if len(args) > 0 {
 			r.URL = args[0]
 			if _, err := bucket.Parse(r.URL); err != nil { // a secret in it must not leave this machine
-				return st, Usage("%s", catalog.Text(err))
+				return st, Usage("%s", errmsg.Line(err))
 			}
 		} else if keep == "" && !r.AllowUnversioned {
 			return st, Usage("specify a URL such as s3://BUCKET/PREFIX, or --keep-local")

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 )
 
@@ -117,7 +118,7 @@ func notifySet(env Env) *cobra.Command {
 			}
 			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).SetNotifyRule, rule)
 			if err == nil && lacksFormat(rules, rule) {
-				err = fmt.Errorf("rule %q was saved without --format because the node is too old: upgrade the cluster and run the command again: %w", rule.Name, catalog.ErrConflict)
+				err = errmsg.Errorf(catalog.ErrConflict, "rule %q was saved without --format because the node is too old: upgrade the cluster and run the command again", rule.Name)
 			}
 			return r.printNotifyRules(env, rules, err)
 		},

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 )
 
@@ -109,7 +110,7 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 			included = true
 			render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("the release includes package %s, which is %s, so debuggers do not get its files now", p.ID, render.State(p.State)))
 		case p.State == catalog.StateOpen || p.State == catalog.StateCommitted:
-			unfinished = fmt.Errorf("package %s is not pinned, because its push has not finished; run this command again later: %w", p.ID, catalog.ErrUnavailable)
+			unfinished = errmsg.Errorf(catalog.ErrUnavailable, "package %s is not pinned, because its push has not finished; run this command again later", p.ID)
 		case p.State == catalog.StateTrashed && p.Previous == catalog.StateGood:
 			render.Wrap(b.env.Stderr, "warning: ", fmt.Sprintf("a package of this version was deleted; to restore it, run `symkeep package undelete %s`", p.ID))
 		}

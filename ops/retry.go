@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/raftfsm/schema"
 )
@@ -160,7 +161,7 @@ func (t *retrial) candidates(ctx context.Context, q api.PackagesQuery) (kept []c
 func (t *retrial) retry(ctx context.Context, old catalog.Package) error {
 	err := t.Do(ctx, func(ctx context.Context, c *api.Client) error { return c.Retry(ctx, old.ID) })
 	if errors.Is(err, catalog.ErrConflict) || errors.Is(err, catalog.ErrNotFound) {
-		return t.tell(gone, retried{old, catalog.Text(err)})
+		return t.tell(gone, retried{old, errmsg.Line(err)})
 	}
 	if err != nil {
 		return err
@@ -178,7 +179,7 @@ func (t *retrial) retry(ctx context.Context, old catalog.Package) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		return t.tell(undecided, retried{st.Package, catalog.Text(err)})
+		return t.tell(undecided, retried{st.Package, errmsg.Line(err)})
 	case st.State == catalog.StateGood:
 		return t.tell(passed, retried{Package: st.Package})
 	case st.State == catalog.StateFailed:

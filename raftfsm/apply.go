@@ -10,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/schema"
@@ -127,7 +128,7 @@ func (s *state) applyCommand(l *raft.Log) Result {
 // first and write afterwards.
 func (s *state) run(c Command) (any, error) {
 	if _, first := c.(CreateCluster); !first && s.head.ClusterID == "" {
-		return nil, fmt.Errorf("command of kind %d: the cluster has not been created yet: %w", kindOf(c), catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "command of kind %d: the cluster has not been created yet", kindOf(c))
 	}
 	if err := checkRaised(c, s.head.Feature); err != nil {
 		return nil, err

@@ -3,11 +3,11 @@ package raftfsm
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -21,11 +21,11 @@ func (c PutToken) apply(s *state) (any, error) {
 	row := schema.MustJSON(c.Token)
 	switch old := s.get(schema.BucketTokens, c.Token.Hash[:]); {
 	case old != nil && !bytes.Equal(old, row):
-		return nil, fmt.Errorf("token %s already exists with different permissions: %w", c.Token.ID(), catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "token %s already exists with different permissions", c.Token.ID())
 	case old != nil:
 		return nil, nil
 	case s.head.Tokens >= MaxTokens:
-		return nil, fmt.Errorf("the limit of %d tokens has been reached; revoke unused tokens first: %w", s.head.Tokens, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d tokens has been reached; revoke unused tokens first", s.head.Tokens)
 	}
 	s.head.Tokens++
 	s.put(schema.BucketTokens, c.Token.Hash[:], row)
@@ -91,7 +91,7 @@ func (c UpdateTokenOwner) apply(s *state) (any, error) {
 	}
 	t := schema.DecodeToken(v)
 	if t.Owner == nil || t.Owner.ID != c.Owner.ID {
-		return nil, fmt.Errorf("token %s belongs to someone else: %w", t.ID(), catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "token %s belongs to someone else", t.ID())
 	}
 	t.Owner = &c.Owner
 	if err := t.Validate(); err != nil {
@@ -123,7 +123,7 @@ func (c MarkTokensUsed) apply(s *state) (any, error) {
 
 func (c PutJobRule) validate() error {
 	if c.ID == "" || len(c.ID) > 32 {
-		return fmt.Errorf("CI job rule: the ID is %d bytes long, expected 1 to 32: %w", len(c.ID), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "CI job rule: the ID is %d bytes long, expected 1 to 32", len(c.ID))
 	}
 	return c.Rule.Validate()
 }
@@ -133,7 +133,7 @@ func (c PutJobRule) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil && schema.CountPrefix(s.tx.Bucket(schema.BucketJobRules), nil) >= catalog.MaxJobRules {
-		return nil, fmt.Errorf("the limit of %d CI job rules has been reached; remove one first: %w", catalog.MaxJobRules, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d CI job rules has been reached; remove one first", catalog.MaxJobRules)
 	}
 	s.put(schema.BucketJobRules, []byte(c.ID), schema.MustJSON(c.Rule))
 	return nil, s.revokePersonalTokens(map[string]catalog.JobRule{c.ID: c.Rule})
@@ -141,7 +141,7 @@ func (c PutJobRule) apply(s *state) (any, error) {
 
 func (c RemoveJobRule) apply(s *state) (any, error) {
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil {
-		return nil, fmt.Errorf("there is no CI job rule with the ID %.64q: %w", c.ID, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "there is no CI job rule with the ID %.64q", c.ID)
 	}
 	s.delete(schema.BucketJobRules, []byte(c.ID))
 	s.backUpSoon()
@@ -154,7 +154,7 @@ func (c PutToken) checkPersonal(s *state) error {
 		return nil
 	}
 	if s.get(schema.BucketTokens, c.Session[:]) == nil {
-		return fmt.Errorf("your login was revoked: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "your login was revoked")
 	}
 	return s.checkPersonalRules(c.Token)
 }
@@ -164,7 +164,7 @@ func (s *state) checkPersonalRules(t catalog.Token) error {
 	for _, id := range t.Owner.Rules {
 		row := s.get(schema.BucketJobRules, []byte(id))
 		if row == nil || !schema.DecodeJobRule(row).AllowsPersonal(t) {
-			return fmt.Errorf("trust rule %s no longer allows this token: %w", id, catalog.ErrConflict)
+			return errmsg.Errorf(catalog.ErrConflict, "trust rule %s no longer allows this token", id)
 		}
 	}
 	return nil

@@ -1,10 +1,10 @@
 package raftfsm
 
 import (
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -114,7 +114,7 @@ func (c RetireBlobs) apply(s *state) (any, error) {
 
 func (c Sweep) apply(s *state) (any, error) {
 	if c.Limit < 1 || c.Limit > MaxSweep {
-		return nil, fmt.Errorf("the sweep limit is %d rows, expected 1 to %d: %w", c.Limit, MaxSweep, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the sweep limit is %d rows, expected 1 to %d", c.Limit, MaxSweep)
 	}
 	left := c.Limit
 	for left > 0 && s.sweepNext(&left) {

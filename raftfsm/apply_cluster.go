@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -14,7 +15,7 @@ const maxName = 255
 
 func checkName(what, s string) error {
 	if s == "" {
-		return fmt.Errorf("%s: empty: %w", what, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s: empty", what)
 	}
 	return catalog.CheckText(what, s, maxName)
 }
@@ -25,7 +26,7 @@ func (c CreateCluster) apply(s *state) (any, error) {
 		return nil, nil
 	}
 	if h.ClusterID != "" {
-		return nil, fmt.Errorf("cannot create cluster %s: this catalog belongs to cluster %s: %w", c.ClusterID, h.ClusterID, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "cannot create cluster %s: this catalog belongs to cluster %s", c.ClusterID, h.ClusterID)
 	}
 	if err := checkName("cluster ID", string(c.ClusterID)); err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func (c PutSettings) apply(s *state) (any, error) {
 
 func (c RaiseFeature) apply(s *state) (any, error) {
 	if c.Level < 1 {
-		return nil, fmt.Errorf("feature level %d: expected 1 to %d: %w", c.Level, MaxFeature, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "feature level %d: expected 1 to %d", c.Level, MaxFeature)
 	}
 	before, wasRaised := s.head.Feature, s.raised()
 	s.head.Feature = max(before, c.Level)
@@ -118,14 +119,14 @@ func (c PutMember) check(s *state, known bool, slot catalog.NodeID, replaced boo
 	}
 	switch {
 	case c.Replaces == c.Member.ID:
-		return fmt.Errorf("member %s cannot replace itself: %w", c.Member.ID, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "member %s cannot replace itself", c.Member.ID)
 	case c.Replaces != "" && !replaced && !(known && slot != ""):
-		return fmt.Errorf("cannot replace %s with %s: the node to replace is not a cluster member: %w", c.Replaces, c.Member.ID, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "cannot replace %s with %s: the node to replace is not a cluster member", c.Replaces, c.Member.ID)
 	}
 	for _, o := range s.head.Members {
 		if o.Name == c.Member.Name && o.ID != c.Member.ID && o.ID != c.Replaces {
-			return fmt.Errorf("the name %q is already used by member %s; choose another --name or remove that member: %w",
-				c.Member.Name, o.ID, catalog.ErrConflict)
+			return errmsg.Errorf(catalog.ErrConflict, "the name %q is already used by member %s; choose another --name or remove that member",
+				c.Member.Name, o.ID)
 		}
 	}
 	return nil
@@ -137,7 +138,7 @@ func (c RemoveMember) apply(s *state) (any, error) {
 		return nil, nil
 	}
 	if len(s.head.Members) == 1 {
-		return nil, fmt.Errorf("cannot remove %s, because it is the last member: %w", c.ID, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "cannot remove %s, because it is the last member", c.ID)
 	}
 	s.removeMember(m)
 	s.updateLayout()
@@ -168,7 +169,7 @@ func (c SetDraining) apply(s *state) (any, error) {
 func (s *state) memberOf(id catalog.NodeID) (schema.Member, error) {
 	m, ok := s.head.Member(id)
 	if !ok {
-		return m, fmt.Errorf("node %.64q is not a cluster member: %w", id, catalog.ErrNotFound)
+		return m, errmsg.Errorf(catalog.ErrNotFound, "node %.64q is not a cluster member", id)
 	}
 	return m, nil
 }

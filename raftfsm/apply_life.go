@@ -3,10 +3,10 @@ package raftfsm
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -20,7 +20,7 @@ func (c DeletePackage) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Rules != "" && c.Rules != s.head.Settings.RetentionSum() {
-		return nil, fmt.Errorf("package %s was not deleted, because the retention rules have changed: %w", c.Package, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s was not deleted, because the retention rules have changed", c.Package)
 	}
 	if err := s.checkPlanned(c.Package, c.Planned); err != nil {
 		return nil, err
@@ -57,10 +57,10 @@ func CheckDeletable(p catalog.Package, now catalog.ClusterTime) error {
 		return nil
 	case catalog.StateOpen:
 		left := time.Duration(max(0, p.Lease-now)) * time.Millisecond
-		return fmt.Errorf("package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`: %[3]w",
-			p.ID, left.Round(time.Second), catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`",
+			p.ID, left.Round(time.Second))
 	}
-	return fmt.Errorf("package %s is %s; only good, failed or stuck packages can be deleted: %w", p.ID, p.State, catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only good, failed or stuck packages can be deleted", p.ID, p.State)
 }
 
 func (c DiscardPackage) apply(s *state) (any, error) {
@@ -77,7 +77,7 @@ func (c DiscardPackage) apply(s *state) (any, error) {
 	case r.State == catalog.StateOpen:
 		s.expire(r)
 	case r.State != catalog.StateExpired:
-		return nil, fmt.Errorf("package %s is %s; only an unfinished push can be discarded, so delete it instead: %w", r.ID, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only an unfinished push can be discarded, so delete it instead", r.ID, r.State)
 	}
 	r.Discarded, r.Reason = true, who("discarded", c.By, c.Reason)
 	s.putPackage(r)
@@ -110,7 +110,7 @@ func (c PutRounds) apply(s *state) (any, error) {
 
 func (c MarkPackagesUsed) apply(s *state) (any, error) {
 	if k := len(c.Packages); k > MaxUsedPackages {
-		return nil, fmt.Errorf("cannot mark %d packages as used at once; the limit is %d: %w", k, MaxUsedPackages, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "cannot mark %d packages as used at once; the limit is %d", k, MaxUsedPackages)
 	}
 	for _, id := range c.Packages {
 		r, err := s.row(id)
@@ -154,10 +154,10 @@ func (c UndeletePackage) apply(s *state) (any, error) {
 		return nil, nil
 	case catalog.StateTrashed:
 	default:
-		return nil, fmt.Errorf("package %s is %s; only packages in the trash can be undeleted: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only packages in the trash can be undeleted", c.Package, r.State)
 	}
 	if s.isExpiring(r.TrashedAt + schema.KeepTrashed) {
-		return nil, fmt.Errorf("package %s was deleted too long ago and is being purged: %w", c.Package, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s was deleted too long ago and is being purged", c.Package)
 	}
 	if r.Previous == catalog.StateGood {
 		if err := cmp.Or(s.checkRestorer(r, c.LimitedTo), s.contradicted(r)); err != nil {
@@ -192,8 +192,8 @@ func (s *state) contradicted(r *schema.PackageRow) error {
 				continue
 			}
 			if other, found := s.searchRivals(r, key.Key.Index(), key.Rank, f.Digest).firstConflict(key.Key, *f.Report); found {
-				return fmt.Errorf("package %s: %q (sha256 %s) has the key %s, but package %s already serves a different file for that key (sha256 %s); delete package %s first: %w",
-					id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, other.Digest, other.Pkg, catalog.ErrConflict)
+				return errmsg.Errorf(catalog.ErrConflict, "package %s: %q (sha256 %s) has the key %s, but package %s already serves a different file for that key (sha256 %s); delete package %s first",
+					id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, other.Digest, other.Pkg)
 			}
 		}
 	}
@@ -212,9 +212,9 @@ func (c RetryPackage) apply(s *state) (any, error) {
 	case r.State == catalog.StateCommitted:
 		return nil, nil
 	case r.State != catalog.StateStuck && r.State != catalog.StateFailed:
-		return nil, fmt.Errorf("package %s is %s; only stuck or failed packages can be retried: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only stuck or failed packages can be retried", c.Package, r.State)
 	case r.Released || r.Swept > 0 || s.isExpiring(r.ReleaseDue()):
-		return nil, fmt.Errorf("the files of package %s are no longer stored; push it again: %w", c.Package, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the files of package %s are no longer stored; push it again", c.Package)
 	}
 	if err := s.limit(r, c.LimitedTo); err != nil {
 		return nil, err

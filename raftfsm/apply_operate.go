@@ -1,11 +1,11 @@
 package raftfsm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -74,7 +74,7 @@ func (s *state) putSettings(next catalog.Settings) {
 
 func (c ApplyLayout) apply(s *state) (any, error) {
 	if have := s.head.Layout.Version; c.Base != have {
-		return nil, fmt.Errorf("the plan is based on layout version %d, but the current version is %d; create a new plan: %w", c.Base, have, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the plan is based on layout version %d, but the current version is %d; create a new plan", c.Base, have)
 	}
 	next := s.head.Clone().Settings
 	if c.Replicas != 0 {
@@ -90,7 +90,7 @@ func (c ApplyLayout) apply(s *state) (any, error) {
 			return nil, err
 		}
 		if m.Weight = c.Weights[id]; m.Weight < 1 {
-			return nil, fmt.Errorf("member %s: the weight is %d, expected 1 to %d: %w", id, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "member %s: the weight is %d, expected 1 to %d", id, m.Weight, catalog.MaxWeight)
 		}
 		if err := checkWeight(m.Member); err != nil {
 			return nil, err
@@ -106,7 +106,7 @@ func (c ApplyLayout) apply(s *state) (any, error) {
 
 func checkWeight(m catalog.Member) error {
 	if m.Weight < 0 || m.Weight > catalog.MaxWeight {
-		return fmt.Errorf("member %s: the weight is %d, expected 1 to %d: %w", m.ID, m.Weight, catalog.MaxWeight, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "member %s: the weight is %d, expected 1 to %d", m.ID, m.Weight, catalog.MaxWeight)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (c MarkLayoutSynced) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if have := s.head.Layout.Version; c.Version > have {
-		return nil, fmt.Errorf("member %s reports that it has synced layout version %d, but the current version is %d: %w", c.Node, c.Version, have, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "member %s reports that it has synced layout version %d, but the current version is %d", c.Node, c.Version, have)
 	}
 	if c.Version <= m.LayoutSynced {
 		return nil, nil
@@ -135,7 +135,7 @@ func (c SetMaintenance) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Millis < 0 || c.Millis > MaxMaintenance {
-		return nil, fmt.Errorf("member %s: the maintenance period is %d ms, expected 0 to %d: %w", c.Node, c.Millis, MaxMaintenance, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "member %s: the maintenance period is %d ms, expected 0 to %d", c.Node, c.Millis, MaxMaintenance)
 	}
 	m.Maintenance = 0
 	if c.Millis > 0 {
@@ -147,7 +147,7 @@ func (c SetMaintenance) apply(s *state) (any, error) {
 
 func (c FreezeRetiring) apply(s *state) (any, error) {
 	if c.Millis < 0 || c.Millis > MaxFreeze {
-		return nil, fmt.Errorf("the freeze period is %d ms, expected 0 to %d: %w", c.Millis, MaxFreeze, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the freeze period is %d ms, expected 0 to %d", c.Millis, MaxFreeze)
 	}
 	s.head.FrozenUntil = 0
 	if c.Millis > 0 {
@@ -159,7 +159,7 @@ func (c FreezeRetiring) apply(s *state) (any, error) {
 
 func (CheckContents) apply(s *state) (any, error) {
 	if last, pause := s.head.CheckedAt, s.legacy.checkPause(); last != 0 && s.head.Clock-last < pause {
-		return nil, fmt.Errorf("the catalog was checked %d ms ago; checks must be at least %d ms apart: %w", s.head.Clock-last, pause, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the catalog was checked %d ms ago; checks must be at least %d ms apart", s.head.Clock-last, pause)
 	}
 	s.head.CheckedAt = s.head.Clock
 	s.check = true

@@ -1,11 +1,11 @@
 package raftfsm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
@@ -17,7 +17,7 @@ const codeOwner = catalog.CodeOwner
 // limit records that a token with a limit changes a package.
 func (s *state) limit(r *schema.PackageRow, l catalog.Limit) error {
 	if l.Excludes(r.Product) {
-		return fmt.Errorf("package %s belongs to product %q, but the token is limited to %q: %w", r.ID, r.Product, l, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s belongs to product %q, but the token is limited to %q", r.ID, r.Product, l)
 	}
 	r.LimitedTo = r.LimitedTo.And(l)
 	s.head.Limited = s.head.Limited || len(l) > 0
@@ -82,6 +82,6 @@ func (s *state) checkRestorer(r *schema.PackageRow, l catalog.Limit) error {
 }
 
 func (s *state) refuseRestorer(r *schema.PackageRow, key symid.Key, owner catalog.PackageID) error {
-	return fmt.Errorf("package %s: %s belongs to product %q (package %s), which this token may not change; undelete it with a token for both products: %w",
-		r.ID, keyText(key), schema.ProductOf(s.tx, owner), owner, catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "package %s: %s belongs to product %q (package %s), which this token may not change; undelete it with a token for both products",
+		r.ID, keyText(key), schema.ProductOf(s.tx, owner), owner)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -22,7 +23,7 @@ func (c OpenPackage) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if _, err := s.row(c.ID); err == nil {
-		return nil, fmt.Errorf("package %s was opened with a different idempotency key: %w", c.ID, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s was opened with a different idempotency key", c.ID)
 	}
 	r := &schema.PackageRow{Package: catalog.Package{
 		ID: c.ID, IdempotencyKey: c.IdempotencyKey, Product: c.Product, Version: c.Version, Labels: c.Labels,
@@ -43,10 +44,10 @@ func (c OpenPackage) check(s *state) error {
 		return err
 	}
 	if n := len(c.IdempotencyKey); n == 0 || n > MaxIdempotencyKey {
-		return fmt.Errorf("package %s: the idempotency key is %d bytes long, expected 1 to %d: %w", c.ID, n, MaxIdempotencyKey, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: the idempotency key is %d bytes long, expected 1 to %d", c.ID, n, MaxIdempotencyKey)
 	}
 	if c.Product == "" || c.Version == "" {
-		return fmt.Errorf("package %s: both a product and a version are required, got product %q and version %q: %w", c.ID, c.Product, c.Version, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: both a product and a version are required, got product %q and version %q", c.ID, c.Product, c.Version)
 	}
 	if err := catalog.PolicyOf(c.Policy).Validate(); err != nil {
 		return fmt.Errorf("package %s: %w", c.ID, err)
@@ -67,7 +68,7 @@ func (c OpenPackage) check(s *state) error {
 		labels = len(c.Labels)
 	}
 	if labels > catalog.MaxLabels {
-		return fmt.Errorf("package %s has %d labels; the limit is %d: %w", c.ID, len(c.Labels), catalog.MaxLabels, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s has %d labels; the limit is %d", c.ID, len(c.Labels), catalog.MaxLabels)
 	}
 	return c.checkTexts()
 }
@@ -101,14 +102,14 @@ func (c OpenPackage) checkTexts() error {
 		}
 	}
 	if len(names) > 0 && names[0] == "" {
-		return fmt.Errorf("package %s: a label has no name: %w", c.ID, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: a label has no name", c.ID)
 	}
 	return nil
 }
 
 func checkLease(id catalog.PackageID, millis int64) error {
 	if millis < 1 || millis > schema.MaxLease {
-		return fmt.Errorf("package %s: the lease is %d ms, expected 1 to %d: %w", id, millis, int64(schema.MaxLease), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: the lease is %d ms, expected 1 to %d", id, millis, int64(schema.MaxLease))
 	}
 	return nil
 }
@@ -120,9 +121,9 @@ func (s *state) openRow(id catalog.PackageID) (*schema.PackageRow, error) {
 	case err != nil:
 		return nil, err
 	case r.State != catalog.StateOpen:
-		return nil, fmt.Errorf("package %s is %s and no longer open for uploads: %w", id, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s and no longer open for uploads", id, r.State)
 	case s.head.Clock > r.Lease:
-		return nil, fmt.Errorf("package %s: the upload lease expired %d ms ago; push it again: %w", id, s.head.Clock-r.Lease, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s: the upload lease expired %d ms ago; push it again", id, s.head.Clock-r.Lease)
 	}
 	return r, nil
 }
@@ -202,9 +203,9 @@ func (s *state) putOpenPackage(r *schema.PackageRow, wasBlank bool) {
 func (c AddFiles) check(s *state, r *schema.PackageRow) error {
 	switch {
 	case c.First < 0 || c.First > r.Files:
-		return fmt.Errorf("package %s: the request starts at file %d, but %d files have been added so far: %w", c.Package, c.First, r.Files, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "package %s: the request starts at file %d, but %d files have been added so far", c.Package, c.First, r.Files)
 	case c.First+len(c.Files) > catalog.MaxFiles:
-		return fmt.Errorf("package %s would have %d files; the limit is %d: %w", c.Package, c.First+len(c.Files), catalog.MaxFiles, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s would have %d files; the limit is %d", c.Package, c.First+len(c.Files), catalog.MaxFiles)
 	}
 	for i, f := range c.Files {
 		if err := c.checkFile(s, c.First+i, f); err != nil {
@@ -213,8 +214,8 @@ func (c AddFiles) check(s *state, r *schema.PackageRow) error {
 		if no := c.First + i; no < r.Files {
 			old := schema.FileByNo(s.tx, c.Package, no)
 			if old.Digest != f.SHA256 || old.Size != f.Size || old.Path != f.Path || old.Source != f.Source {
-				return fmt.Errorf("package %s: file %d was already added as %q (sha256 %s), but this request lists it as %q (sha256 %s): %w",
-					c.Package, no, old.Path, old.Digest, f.Path, f.SHA256, catalog.ErrConflict)
+				return errmsg.Errorf(catalog.ErrConflict, "package %s: file %d was already added as %q (sha256 %s), but this request lists it as %q (sha256 %s)",
+					c.Package, no, old.Path, old.Digest, f.Path, f.SHA256)
 			}
 		}
 	}
@@ -223,20 +224,20 @@ func (c AddFiles) check(s *state, r *schema.PackageRow) error {
 
 func (c AddFiles) checkFile(s *state, no int, f FileEntry) error {
 	if err := catalog.CheckPath(f.Path); err != nil {
-		return fmt.Errorf("package %s: file %d: %v: %w", c.Package, no, err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d: %v", c.Package, no, err)
 	}
 	if f.Source != "" {
 		if err := symid.CheckSource(f.Source); err != nil {
-			return fmt.Errorf("package %s: file %d %q: %v: %w", c.Package, no, f.Path, err, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d %q: %v", c.Package, no, f.Path, err)
 		}
 	}
 	if f.SHA256.IsZero() || f.Size < 0 || f.Size > catalog.MaxFileBytes {
-		return fmt.Errorf("package %s: file %d %q has sha256 %s and %d bytes, expected a nonzero hash and 0 to %d bytes: %w",
-			c.Package, no, f.Path, f.SHA256, f.Size, catalog.MaxFileBytes, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d %q has sha256 %s and %d bytes, expected a nonzero hash and 0 to %d bytes",
+			c.Package, no, f.Path, f.SHA256, f.Size, catalog.MaxFileBytes)
 	}
 	if b := schema.BlobByDigest(s.tx, f.SHA256); b != nil && b.IsPacked() && b.RawSize != f.Size {
-		return fmt.Errorf("package %s: file %d %q is listed with %d bytes, but the stored blob %s has %d: %w",
-			c.Package, no, f.Path, f.Size, f.SHA256, b.RawSize, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d %q is listed with %d bytes, but the stored blob %s has %d",
+			c.Package, no, f.Path, f.Size, f.SHA256, b.RawSize)
 	}
 	return nil
 }
@@ -255,8 +256,8 @@ func (c CommitPackage) apply(s *state) (any, error) {
 		return value, err
 	}
 	if c.Files != r.Files || c.Files == 0 {
-		return value, fmt.Errorf("package %s has %d files and the commit request specifies %d; the numbers must match and be at least 1: %w",
-			c.Package, r.Files, c.Files, catalog.ErrConflict)
+		return value, errmsg.Errorf(catalog.ErrConflict, "package %s has %d files and the commit request specifies %d; the numbers must match and be at least 1",
+			c.Package, r.Files, c.Files)
 	}
 	if value.Short, err = s.short(r, quorum); err != nil {
 		return value, err
@@ -280,8 +281,8 @@ func (s *state) short(r *schema.PackageRow, quorum int) ([]catalog.Digest, error
 		d, size := schema.FileHead(v)
 		b := schema.BlobByDigest(s.tx, d)
 		if b.IsPacked() && b.RawSize != size {
-			return nil, fmt.Errorf("package %s: file %d is listed with %d bytes, but the stored blob %s has %d: %w",
-				r.ID, schema.FileNo(k), size, d, b.RawSize, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d is listed with %d bytes, but the stored blob %s has %d",
+				r.ID, schema.FileNo(k), size, d, b.RawSize)
 		}
 		if s.head.LiveHolders(b) < quorum && !seen[d] {
 			seen[d] = true
@@ -291,8 +292,8 @@ func (s *state) short(r *schema.PackageRow, quorum int) ([]catalog.Digest, error
 		}
 	}
 	if len(seen) > 0 {
-		return short, fmt.Errorf("package %s: %d blobs have fewer than %d verified replicas, for example %s: %w",
-			r.ID, len(seen), quorum, short[0], catalog.ErrUnavailable)
+		return short, errmsg.Errorf(catalog.ErrUnavailable, "package %s: %d blobs have fewer than %d verified replicas, for example %s",
+			r.ID, len(seen), quorum, short[0])
 	}
 	return nil, nil
 }

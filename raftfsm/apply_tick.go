@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -20,7 +21,7 @@ const MaxTick = 600_000
 
 func (c Tick) apply(s *state) (any, error) {
 	if c.Millis < 1 || c.Millis > MaxTick {
-		return nil, fmt.Errorf("the clock tick is %d ms, expected 1 to %d: %w", c.Millis, MaxTick, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the clock tick is %d ms, expected 1 to %d", c.Millis, MaxTick)
 	}
 	s.head.Clock += catalog.ClusterTime(c.Millis)
 	value := TickValue{Now: s.head.Clock}
@@ -125,7 +126,7 @@ func (s *state) putNotice(n schema.NoticeRow) {
 func (c MarkNotice) apply(s *state) (any, error) {
 	v := bytes.Clone(s.get(schema.BucketNotices, schema.NoticeKey(c.Seq)))
 	if v == nil {
-		return nil, fmt.Errorf("notification %d does not exist: %w", c.Seq, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "notification %d does not exist", c.Seq)
 	}
 	n := schema.DecodeNotice(v)
 	if n.State != catalog.NoticePending {
@@ -134,11 +135,11 @@ func (c MarkNotice) apply(s *state) (any, error) {
 	switch c.State {
 	case catalog.NoticePending, catalog.NoticeSent, catalog.NoticeDropped:
 	default:
-		return nil, fmt.Errorf("notification %d: unknown state %.32q, expected pending, sent or dropped: %w", c.Seq, c.State, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "notification %d: unknown state %.32q, expected pending, sent or dropped", c.Seq, c.State)
 	}
 	if c.DelayMillis < 0 || c.DelayMillis > schema.KeepNotice || len(c.Error) > MaxFindingBytes || c.Attempts < 0 {
-		return nil, fmt.Errorf("notification %d: the attempt count (%d), delay (%d ms) or error length (%d bytes) is out of range: %w",
-			c.Seq, c.Attempts, c.DelayMillis, len(c.Error), catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "notification %d: the attempt count (%d), delay (%d ms) or error length (%d bytes) is out of range",
+			c.Seq, c.Attempts, c.DelayMillis, len(c.Error))
 	}
 	n.State, n.Attempts, n.Error, n.Told = c.State, c.Attempts, c.Error, c.Told
 	n.Fixes = cmp.Or(c.Fixes, n.Fixes)
@@ -154,7 +155,7 @@ func (c MarkNotice) apply(s *state) (any, error) {
 
 func (c RetryNotices) apply(s *state) (any, error) {
 	if len(c.Seqs) > MaxRetried {
-		return nil, fmt.Errorf("cannot retry %d notifications at once; the limit is %d: %w", len(c.Seqs), MaxRetried, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "cannot retry %d notifications at once; the limit is %d", len(c.Seqs), MaxRetried)
 	}
 	value := RetryValue{}
 	for _, seq := range c.Seqs {

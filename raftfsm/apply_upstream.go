@@ -3,10 +3,10 @@ package raftfsm
 import (
 	"bytes"
 	"crypto/sha256"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -17,13 +17,13 @@ func (c AddUpstream) apply(s *state) (any, error) {
 	all := slices.Clone(s.head.Upstreams)
 	switch i := s.upstreamIndex(c.Upstream.Name); {
 	case i < 0 && len(all) >= catalog.MaxUpstreams:
-		return nil, fmt.Errorf("the limit of %d upstreams has been reached; remove one first: %w", len(all), catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d upstreams has been reached; remove one first", len(all))
 	case i < 0:
 		all = append(all, c.Upstream)
 	case c.Replace:
 		all[i] = c.Upstream
 	case !bytes.Equal(schema.MustJSON(all[i]), schema.MustJSON(c.Upstream)):
-		return nil, fmt.Errorf("upstream %s already exists with different settings; add --replace to overwrite them: %w", c.Upstream.Name, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "upstream %s already exists with different settings; add --replace to overwrite them", c.Upstream.Name)
 	}
 	s.putUpstreams(all)
 	return nil, nil
@@ -32,7 +32,7 @@ func (c AddUpstream) apply(s *state) (any, error) {
 func (c RemoveUpstream) apply(s *state) (any, error) {
 	i := s.upstreamIndex(c.Name)
 	if i < 0 {
-		return nil, fmt.Errorf("there is no upstream named %.64q; see `symkeep upstream list`: %w", c.Name, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "there is no upstream named %.64q; see `symkeep upstream list`", c.Name)
 	}
 	s.putUpstreams(slices.Delete(slices.Clone(s.head.Upstreams), i, i+1))
 	return nil, nil
@@ -58,7 +58,7 @@ func (c ChangePublicNames) apply(s *state) (any, error) {
 
 func (c ChangePublicNames) check(s *state) error {
 	if names := s.head.PublicNames.Without(c.Remove).With(c.Add); len(names) > catalog.MaxPublicNames {
-		return fmt.Errorf("there would be %d public names, but the limit is %d: %w", len(names), catalog.MaxPublicNames, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "there would be %d public names, but the limit is %d", len(names), catalog.MaxPublicNames)
 	}
 	return nil
 }

@@ -3,9 +3,9 @@ package raftfsm
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
@@ -26,11 +26,11 @@ func (c ClaimValidation) apply(s *state) (any, error) {
 	case err != nil:
 		return nil, err
 	case r.State != catalog.StateCommitted:
-		return nil, fmt.Errorf("package %s is %s; only committed packages can be validated: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only committed packages can be validated", c.Package, r.State)
 	case r.Claim != nil && r.Claim.Node == c.Node && s.head.Clock <= r.Claim.Deadline:
 		return *r.Claim, nil
 	case r.Claim != nil:
-		return nil, fmt.Errorf("package %s is already being validated by member %s: %w", c.Package, r.Claim.Node, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is already being validated by member %s", c.Package, r.Claim.Node)
 	}
 	r.Claim = &catalog.Claim{Node: c.Node, Token: s.index, Deadline: s.head.Clock + schema.ClaimTime}
 	r.ResetReport()
@@ -46,7 +46,7 @@ func (s *state) claimed(id catalog.PackageID, token uint64) (*schema.PackageRow,
 		return nil, err
 	}
 	if r.Claim == nil || r.Claim.Token != token || s.head.Clock > r.Claim.Deadline {
-		return nil, fmt.Errorf("package %s: validation claim %d is no longer valid: %w", id, token, catalog.ErrStaleToken)
+		return nil, errmsg.Errorf(catalog.ErrStaleToken, "package %s: validation claim %d is no longer valid", id, token)
 	}
 	return r, nil
 }
@@ -105,14 +105,14 @@ func (c AddKeys) check(s *state, r *schema.PackageRow) (fresh map[int]bool, err 
 			return nil, err
 		}
 		if fresh[rep.No] {
-			return nil, fmt.Errorf("package %s: file %d is reported twice in one command: %w", r.ID, rep.No, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d is reported twice in one command", r.ID, rep.No)
 		}
 		f := schema.FileByNo(s.tx, r.ID, rep.No)
 		if f.Token != c.Token {
 			fresh[rep.No] = true
 		} else if !bytes.Equal(schema.MustJSON(f.Report), schema.MustJSON(rep)) {
-			return nil, fmt.Errorf("package %s: file %d %q already has a different report under claim %d: %w",
-				r.ID, rep.No, f.Path, c.Token, catalog.ErrConflict)
+			return nil, errmsg.Errorf(catalog.ErrConflict, "package %s: file %d %q already has a different report under claim %d",
+				r.ID, rep.No, f.Path, c.Token)
 		}
 	}
 	return fresh, nil
@@ -121,18 +121,18 @@ func (c AddKeys) check(s *state, r *schema.PackageRow) (fresh map[int]bool, err 
 func checkReport(r *schema.PackageRow, rep catalog.FileReport) error {
 	switch {
 	case rep.No < 0 || rep.No >= r.Files:
-		return fmt.Errorf("package %s: a report refers to file %d, expected 0 to %d: %w", r.ID, rep.No, r.Files-1, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: a report refers to file %d, expected 0 to %d", r.ID, rep.No, r.Files-1)
 	case len(rep.Findings) > 0:
-		return fmt.Errorf("package %s: the report for file %d contains findings, which must be sent separately: %w", r.ID, rep.No, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: the report for file %d contains findings, which must be sent separately", r.ID, rep.No)
 	case len(rep.Keys) > catalog.MaxFileKeys || len(rep.IDs) > catalog.MaxFileKeys:
-		return fmt.Errorf("package %s: file %d has %d keys and %d IDs; the limit is %d of each: %w",
-			r.ID, rep.No, len(rep.Keys), len(rep.IDs), catalog.MaxFileKeys, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d has %d keys and %d IDs; the limit is %d of each",
+			r.ID, rep.No, len(rep.Keys), len(rep.IDs), catalog.MaxFileKeys)
 	}
 	seen := map[symid.IndexKey]bool{}
 	for _, k := range rep.Keys {
 		if err := k.Key.Valid(); err != nil || k.Key.Kind == symid.KindSource && k.Key.ID != "" || k.Rank < 0 || k.Rank > MaxRank || seen[k.Key.Index()] {
-			return fmt.Errorf("package %s: file %d: key %v (rank %d) is malformed, is listed twice, or has a rank outside 0 to %d: %w",
-				r.ID, rep.No, k.Key.Paths(), k.Rank, MaxRank, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d: key %v (rank %d) is malformed, is listed twice, or has a rank outside 0 to %d",
+				r.ID, rep.No, k.Key.Paths(), k.Rank, MaxRank)
 		}
 		seen[k.Key.Index()] = true
 	}

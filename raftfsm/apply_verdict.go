@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/schema"
@@ -32,7 +33,7 @@ func (c AddFindingLists) apply(s *state) (any, error) {
 	have := map[int]int{}
 	for _, l := range c.Lists {
 		if _, twice := have[l.File]; twice {
-			return nil, fmt.Errorf("package %s: file %d is listed twice: %w", r.ID, l.File, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "package %s: file %d is listed twice", r.ID, l.File)
 		}
 		if have[l.File], err = s.checkList(r, c.Token, l); err != nil {
 			return nil, err
@@ -55,22 +56,22 @@ func (c AddFindingLists) apply(s *state) (any, error) {
 // must be the same, or follow them.
 func (s *state) checkList(r *schema.PackageRow, token uint64, l FindingList) (have int, err error) {
 	if l.File < -1 || l.File >= r.Files {
-		return 0, fmt.Errorf("package %s: findings refer to file %d, expected 0 to %d, or -1 for the whole package: %w",
-			r.ID, l.File, r.Files-1, catalog.ErrInvalid)
+		return 0, errmsg.Errorf(catalog.ErrInvalid, "package %s: findings refer to file %d, expected 0 to %d, or -1 for the whole package",
+			r.ID, l.File, r.Files-1)
 	}
 	if err := checkFindings(r.ID, l.Findings); err != nil {
 		return 0, err
 	}
 	have = s.countFindings(r.ID, token, l.File)
 	if l.First < 0 || l.First > have {
-		return 0, fmt.Errorf("package %s: file %d: the new findings start at position %d, but %d have been recorded so far: %w",
-			r.ID, l.File, l.First, have, catalog.ErrConflict)
+		return 0, errmsg.Errorf(catalog.ErrConflict, "package %s: file %d: the new findings start at position %d, but %d have been recorded so far",
+			r.ID, l.File, l.First, have)
 	}
 	for i, f := range l.Findings {
 		if pos := l.First + i; pos < have {
 			old := s.get(schema.BucketFindings, schema.FindingKey(r.ID, token, l.File, pos))
 			if !bytes.Equal(old, schema.MustJSON(f)) {
-				return 0, fmt.Errorf("package %s: file %d already has a different finding at position %d: %w", r.ID, l.File, pos, catalog.ErrConflict)
+				return 0, errmsg.Errorf(catalog.ErrConflict, "package %s: file %d already has a different finding at position %d", r.ID, l.File, pos)
 			}
 		}
 	}
@@ -81,8 +82,8 @@ func checkFindings(id catalog.PackageID, findings []catalog.Finding) error {
 	for _, f := range findings {
 		known := f.Severity == catalog.Error || f.Severity == catalog.Warning || f.Severity == catalog.Info
 		if !known || !knownWeight(f) || f.Code == "" || len(f.Code) > 64 || len(f.Message) > MaxFindingBytes {
-			return fmt.Errorf("package %s: finding %.64q (severity %.16q, %d bytes) must have a code, a severity of error, warning or info, and a message of at most %d bytes: %w",
-				id, f.Code, f.Severity, len(f.Message), MaxFindingBytes, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "package %s: finding %.64q (severity %.16q, %d bytes) must have a code, a severity of error, warning or info, and a message of at most %d bytes",
+				id, f.Code, f.Severity, len(f.Message), MaxFindingBytes)
 		}
 	}
 	return nil
@@ -123,8 +124,8 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if c.Files != r.Files || r.Reported != r.Files {
-		return nil, fmt.Errorf("package %s: the file counts do not match: %d in the package, %d reported, %d in the verdict: %w",
-			r.ID, r.Files, r.Reported, c.Files, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s: the file counts do not match: %d in the package, %d reported, %d in the verdict",
+			r.ID, r.Files, r.Reported, c.Files)
 	}
 	if err := checkFindings(r.ID, c.Findings); err != nil {
 		return nil, err
@@ -133,7 +134,7 @@ func (c RecordVerdict) apply(s *state) (any, error) {
 		return nil, fmt.Errorf("package %s: %w", r.ID, err)
 	}
 	if other := s.overtaker(r, c.Seen); other != "" {
-		return nil, fmt.Errorf("package %s must be validated again: package %s passed validation after log index %d and has different files for the same keys: %w", r.ID, other, c.Seen, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "package %s must be validated again: package %s passed validation after log index %d and has different files for the same keys", r.ID, other, c.Seen)
 	}
 	have := s.countFindings(r.ID, c.Token, -1)
 	s.addFindings(r, c.Token, -1, have, c.Findings)

@@ -2,10 +2,10 @@ package raftfsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -30,7 +30,7 @@ func (c RecordChain) apply(s *state) (any, error) {
 	outdated := c.Number != s.head.Bucket.Number || c.After != chain.Newest.Number
 	appendsAfterTakeover := c.Append != nil && chain.DisplacedBy != ""
 	if outdated || appendsAfterTakeover {
-		return nil, fmt.Errorf("the backup chain changed during this operation: %w", catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the backup chain changed during this operation")
 	}
 	if c.Append != nil {
 		chain.Newest = *c.Append

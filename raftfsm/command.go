@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // commandVersion is the version of every command's body that this build writes.
@@ -65,15 +66,15 @@ func kindOf(c Command) byte { return numbers[reflect.TypeOf(c)] }
 func Encode(c Command) ([]byte, error) {
 	body, err := json.Marshal(c)
 	if err != nil {
-		return nil, fmt.Errorf("command %T: %w: %w", c, err, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "command %T: %w", c, err)
 	}
 	b := append([]byte{kindOf(c), commandVersion}, body...)
 	if len(b) > MaxCommandBytes {
-		return nil, fmt.Errorf("command %T is %d bytes long, but log entries are limited to %d; send smaller chunks: %w",
-			c, len(b), MaxCommandBytes, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "command %T is %d bytes long, but log entries are limited to %d; send smaller chunks",
+			c, len(b), MaxCommandBytes)
 	}
 	if _, err := Decode(b); err != nil {
-		return nil, fmt.Errorf("command %T: %w: %w", c, err, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "command %T: %w", c, err)
 	}
 	return b, nil
 }

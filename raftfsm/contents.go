@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/panics"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
@@ -87,7 +88,7 @@ func (c *contents) doubt(before bool, err *error) {
 	debug.SetPanicOnFault(before)
 	if r := recover(); r != nil {
 		c.doubts.Add(1)
-		*err = fmt.Errorf("catalog: a row cannot be read: %v: %w: %w", r, schema.ErrDamaged, catalog.ErrUnavailable)
+		*err = errmsg.Errorf(catalog.ErrUnavailable, "catalog: a row cannot be read: %v: %w", r, schema.ErrDamaged)
 	}
 }
 

@@ -1,10 +1,10 @@
 package raftfsm
 
 import (
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -59,7 +59,7 @@ func (s *state) checkPlanned(id catalog.PackageID, planned uint64) error {
 		return nil
 	}
 	if s.head.ChangedAt > planned || s.recordedAfter(schema.ReleaseKey(schema.ReleaseDependencyIndex), planned) {
-		return fmt.Errorf("package %s was not deleted, because pins, packages or dependencies have changed: %w", id, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "package %s was not deleted, because pins, packages or dependencies have changed", id)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -43,7 +44,7 @@ func prepare(db *bolt.DB) (*schema.Head, error) {
 func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 	meta := tx.Bucket(schema.BucketMeta)
 	if meta == nil {
-		return nil, fmt.Errorf("the file is not a catalog: table %s is missing: %w", schema.BucketMeta, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the file is not a catalog: table %s is missing", schema.BucketMeta)
 	}
 	h := &schema.Head{}
 	if err := json.Unmarshal(meta.Get(schema.KeyHead), h); err != nil {
@@ -62,7 +63,7 @@ func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 			h.Feature, MinFeature, ErrVersion)
 	}
 	if name := missingBucket(tx, h.Feature); name != nil && begun {
-		return nil, fmt.Errorf("table %s is missing: %w", name, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "table %s is missing", name)
 	}
 	err := tx.Bucket(schema.BucketMembers).ForEach(func(_, v []byte) error {
 		var m schema.Member

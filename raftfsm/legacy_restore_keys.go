@@ -2,10 +2,10 @@ package raftfsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -20,14 +20,14 @@ type RestoreKeys struct {
 
 func (c RestoreKeys) apply(s *state) (any, error) {
 	if s.tx.Bucket(schema.BucketOwners) == nil {
-		return nil, fmt.Errorf("keys can only be restored after the feature level was raised: %w", catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "keys can only be restored after the feature level was raised")
 	}
 	r, err := s.row(c.Package)
 	if err != nil {
 		return nil, err
 	}
 	if r.State != catalog.StateGood {
-		return nil, fmt.Errorf("package %s is %s; keys can only be restored for good packages: %w", r.ID, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; keys can only be restored for good packages", r.ID, r.State)
 	}
 	for _, rep := range c.Reports {
 		if err := checkReport(r, rep); err != nil {

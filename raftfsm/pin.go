@@ -2,10 +2,10 @@ package raftfsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/pins"
 	"symkeep/raftfsm/schema"
 )
@@ -24,12 +24,12 @@ func (c PinRelease) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if !catalog.IsReleaseVersion(c.Version) {
-		return nil, fmt.Errorf("an empty version is not a release; pin its packages by ID: %w", catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "an empty version is not a release; pin its packages by ID")
 	}
 	version := pins.Version{Product: c.Product, Key: c.Version}
 	live := slices.DeleteFunc(slices.Collect(version.Packages(s.tx)), func(r *schema.PackageRow) bool { return !r.State.Live() })
 	if len(live) == 0 {
-		return nil, fmt.Errorf("%s %s has no package to pin: %w", c.Product, c.Version, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "%s %s has no package to pin", c.Product, c.Version)
 	}
 	release := version.Record(s.tx)
 	release.Reason, release.Index = who("pinned", c.By, c.Reason), s.index
@@ -55,7 +55,7 @@ func (c PinCommit) apply(s *state) (any, error) {
 	}
 	release := s.releaseOf(r)
 	if !release.IsPinned() {
-		return nil, fmt.Errorf("%s %s is not a pinned release: %w", r.Product, r.Version, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "%s %s is not a pinned release", r.Product, r.Version)
 	}
 	release.Admit(r.Package)
 	release.Index = s.index
@@ -76,7 +76,7 @@ func (c UnpinOtherTags) needsRaise() bool { return len(c.ExcludedTags) > 0 }
 
 func (c UnpinOtherTags) apply(s *state) (any, error) {
 	if !slices.Equal(c.PinTags, s.head.Settings.PinPatterns()) || !slices.Equal(c.ExcludedTags, s.head.Settings.ExcludedTags) {
-		return nil, fmt.Errorf("nothing was unpinned, because the tag patterns have changed: %w", catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "nothing was unpinned, because the tag patterns have changed")
 	}
 	s.head.Settings = s.head.Settings.WithoutOtherFormerTags()
 	s.emit(Event{Type: SettingsChanged})
@@ -97,7 +97,7 @@ func (c PinPackage) apply(s *state) (any, error) {
 		return nil, nil
 	}
 	if !r.State.Decided() {
-		return nil, fmt.Errorf("package %s is %s; only good, failed or stuck packages can be pinned: %w", c.Package, r.State, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only good, failed or stuck packages can be pinned", c.Package, r.State)
 	}
 	s.setPin(r, who("pinned", c.By, c.Reason), r.Unpinned && s.staysOutOfRelease(r))
 	s.setRemovable(r, false)

@@ -2,9 +2,9 @@ package raftfsm
 
 import (
 	"crypto/sha256"
-	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -40,7 +40,7 @@ func (c ChangeAcceptances) apply(s *state) (any, error) {
 		row.Acceptances += len(changed)
 	}
 	if !c.Withdraw && row.Acceptances > catalog.MaxAcceptances {
-		return nil, fmt.Errorf("product %s would have more than %d accepted gaps; withdraw some, and accept whole directories instead: %w", c.Product, catalog.MaxAcceptances, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "product %s would have more than %d accepted gaps; withdraw some, and accept whole directories instead", c.Product, catalog.MaxAcceptances)
 	}
 	for _, a := range c.Acceptances {
 		if c.Withdraw {

@@ -1,10 +1,10 @@
 package raftfsm
 
 import (
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -66,14 +66,14 @@ func (c ReplaceSettings) upstreamsAfter(old []catalog.Upstream) ([]catalog.Upstr
 	}
 	names := *c.Upstreams
 	if len(names) > catalog.MaxUpstreams {
-		return nil, fmt.Errorf("found %d upstreams; the limit is %d: %w", len(names), catalog.MaxUpstreams, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "found %d upstreams; the limit is %d", len(names), catalog.MaxUpstreams)
 	}
 	known := slices.Concat(c.PutUpstreams, old)
 	next := []catalog.Upstream{}
 	for i, name := range names {
 		at := slices.IndexFunc(known, func(u catalog.Upstream) bool { return u.Name == name })
 		if at < 0 || slices.Contains(names[:i], name) {
-			return nil, fmt.Errorf("upstream %.64q is unknown, or is listed twice: %w", name, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "upstream %.64q is unknown, or is listed twice", name)
 		}
 		next = append(next, known[at])
 	}
@@ -101,7 +101,7 @@ func (c ReplaceSettings) checkRules(s *state) error {
 		ids[put.ID] = true
 	}
 	if len(ids) > catalog.MaxJobRules {
-		return fmt.Errorf("found %d trust rules; the limit is %d: %w", len(ids), catalog.MaxJobRules, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "found %d trust rules; the limit is %d", len(ids), catalog.MaxJobRules)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/schema"
 )
@@ -95,8 +96,8 @@ func (f *FSM) AssignToFounder(copies []catalog.Blob) error {
 func (f *FSM) AdvanceIndex(index, term uint64, freezeMillis int64) error {
 	h := f.head.Load()
 	if index < h.AppliedIndex || term < h.AppliedTerm {
-		return fmt.Errorf("the catalog is at log index %d (term %d) and cannot go back to index %d (term %d): %w",
-			h.AppliedIndex, h.AppliedTerm, index, term, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the catalog is at log index %d (term %d) and cannot go back to index %d (term %d)",
+			h.AppliedIndex, h.AppliedTerm, index, term)
 	}
 	return f.edit(func(s *state) {
 		s.head.AppliedIndex, s.head.AppliedTerm = index, term

@@ -1,11 +1,14 @@
 package raftfsm
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Result is what Apply answers to a command: the same on every node, and plain
@@ -15,6 +18,15 @@ type Result struct {
 	Code  string          `json:"code,omitempty"`  // why it was refused; empty for success
 	Error string          `json:"error,omitempty"` // for people
 	Value json.RawMessage `json:"value,omitempty"` // what the command's doc names
+
+	// Error consists of these. The previous release sends neither.
+	Text   string        `json:"text,omitempty"`
+	Remedy remedy.Remedy `json:"remedy,omitzero"`
+}
+
+func (r Result) refused(code string, err error) Result {
+	r.Code, r.Error, r.Text, r.Remedy = code, errmsg.Line(err), err.Error(), errmsg.RemedyOf(err)
+	return r
 }
 
 // codes gives each refusal its stable name. A slice, so that the order is fixed. The codes of internal/api are spelled differently,
@@ -35,7 +47,7 @@ var codes = []struct {
 const codeOutdated = "outdated"
 
 // Outdated returns the result of a command that the leader has kept out of the log, because it is based on outdated settings.
-func Outdated(why error) Result { return Result{Code: codeOutdated, Error: why.Error()} }
+func Outdated(why error) Result { return Result{}.refused(codeOutdated, why) }
 
 // AsError returns nil for success, else an error with the result's text for which
 // errors.Is finds the catalog error of its code.
@@ -43,30 +55,21 @@ func (r Result) AsError() error {
 	if r.Code == "" {
 		return nil
 	}
-	return &refusal{r.Code, r.Error}
+	var kind error // stays nil for the code of a newer build
+	for _, c := range codes {
+		if c.code == r.Code {
+			kind = c.err
+		}
+	}
+	return errmsg.New(kind, r.Remedy, "%s", cmp.Or(r.Text, catalog.OldErrorText(r.Error)))
 }
 
 // Into unmarshals the value of a result, refused or not, into v.
 func (r Result) Into(v any) error {
 	if len(r.Value) == 0 {
-		return fmt.Errorf("the result at log index %d has no value, expected %T: %w", r.Index, v, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the result at log index %d has no value, expected %T", r.Index, v)
 	}
 	return json.Unmarshal(r.Value, v)
-}
-
-type refusal struct{ code, text string }
-
-// Error returns the text the catalog gave.
-func (e *refusal) Error() string { return e.text }
-
-// Unwrap returns the catalog error of the code; nil for a code of a newer build.
-func (e *refusal) Unwrap() error {
-	for _, c := range codes {
-		if c.code == e.code {
-			return c.err
-		}
-	}
-	return nil
 }
 
 // newResult turns the outcome of an apply into a Result. An error that is not a
@@ -85,8 +88,7 @@ func newResult(index uint64, value any, err error) Result {
 	}
 	for _, c := range codes {
 		if errors.Is(err, c.err) {
-			r.Code, r.Error = c.code, err.Error()
-			return r
+			return r.refused(c.code, err)
 		}
 	}
 	panic(fmt.Sprintf("raftfsm: log index %d: %v", index, err))

@@ -17,6 +17,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/fault"
@@ -195,7 +196,7 @@ func (f *FSM) Restore(r io.ReadCloser) (err error) {
 func (f *FSM) checkNewer(info SnapshotInfo) error {
 	h := f.head.Load()
 	if h.ClusterID == info.ClusterID && h.AppliedIndex > info.AppliedIndex {
-		return fmt.Errorf("the snapshot is from log index %d, but the catalog is already at index %d: %w", info.AppliedIndex, h.AppliedIndex, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "the snapshot is from log index %d, but the catalog is already at index %d", info.AppliedIndex, h.AppliedIndex)
 	}
 	return nil
 }

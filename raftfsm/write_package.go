@@ -1,10 +1,10 @@
 package raftfsm
 
 import (
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
@@ -90,7 +90,7 @@ func (s *state) count(state catalog.State, by int) {
 // checkPackageID refuses an id that is not 26 characters of Crockford base 32.
 func checkPackageID(id catalog.PackageID) error {
 	if p, err := catalog.ParsePackageID(string(id)); err != nil || p != id {
-		return fmt.Errorf("package ID %.64q: expected 26 uppercase Crockford base 32 characters: %w", id, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package ID %.64q: expected 26 uppercase Crockford base 32 characters", id)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/download"
@@ -102,7 +103,7 @@ func (r *Replicator) newTask(kind peerapi.ObjectTaskKind, row catalog.Blob) peer
 	return peerapi.ObjectTask{Kind: kind, Bucket: r.cfg.Bucket.State().Number, Digest: row.Digest, Key: row.ObjectKey()}
 }
 
-var errUnreachable = fmt.Errorf("this node cannot reach the bucket either: %w", catalog.ErrUnavailable)
+var errUnreachable = errmsg.Errorf(catalog.ErrUnavailable, "this node cannot reach the bucket either")
 
 // RunObjectTask runs a task for a peer, with the same checks as a task of this node. It never passes the task on.
 func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (result peerapi.ObjectTaskResult, err error) {
@@ -119,7 +120,7 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 	case err != nil:
 		return result, err
 	case t != r.newTask(t.Kind, row) || row.Retired:
-		return result, fmt.Errorf("object %s: the blob or the bucket has changed since the request was sent: %w", t.Key, catalog.ErrConflict)
+		return result, errmsg.Errorf(catalog.ErrConflict, "object %s: the blob or the bucket has changed since the request was sent", t.Key)
 	case t.Kind == peerapi.FetchObject:
 		return result, r.fetchForPeer(ctx, t.Digest)
 	}
@@ -128,7 +129,7 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 		return peerapi.ObjectTaskResult{Bad: err.Error()}, nil
 	}
 	if err != nil {
-		err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	return result, err
 }
@@ -208,7 +209,7 @@ func (r *Replicator) OpenObject(ctx context.Context, d catalog.Digest) (Blob, er
 	}
 	s, err := r.cfg.Bucket.Current()
 	if err != nil {
-		return nil, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	return relayedObject{s.Reader(ctx, row.ObjectKey(), row.Packed.Size), r, row}, nil
 }

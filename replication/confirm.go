@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // MaxHave bounds one Have.
@@ -33,7 +34,7 @@ const maxSpread = 16
 // has no copy. A file that has vanished does not count, and is looked after.
 func (r *Replicator) Have(digests []catalog.Digest) ([]*catalog.Packed, error) {
 	if len(digests) > MaxHave {
-		return nil, fmt.Errorf("the request lists %d digests, but the limit is %d: %w", len(digests), MaxHave, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the request lists %d digests, but the limit is %d", len(digests), MaxHave)
 	}
 	out := make([]*catalog.Packed, len(digests))
 	for i, d := range digests {
@@ -96,7 +97,7 @@ func (r *Replicator) confirmPart(ctx context.Context, digests []catalog.Digest) 
 		g.Go(func() error {
 			rc, err := r.spread(ctx, rc, want)
 			if errors.Is(err, catalog.ErrConflict) { // nodes are still agreeing on a form
-				err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+				err = errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 			}
 			if err != nil {
 				failed[i] = err
@@ -226,11 +227,11 @@ func (r *Replicator) have(ctx context.Context, node catalog.NodeID, digests []ca
 		return r.Have(digests)
 	}
 	if !r.cfg.Alive(node) {
-		return nil, fmt.Errorf("gossip reports it as unreachable: %w", catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "gossip reports it as unreachable")
 	}
 	have, err := r.cfg.Peers.Have(ctx, r.cfg.PeerAddr(node), digests)
 	if err == nil && len(have) != len(digests) {
-		err = fmt.Errorf("got %d results for %d digests: %w", len(have), len(digests), catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "got %d results for %d digests", len(have), len(digests))
 	}
 	return have, err
 }
@@ -260,13 +261,13 @@ func (r *Replicator) choose(d catalog.Digest, copies map[catalog.Packed][]catalo
 	rc.Packed = preferred(copies, want)
 	if err == nil && settled(row) {
 		if len(copies[row.Packed]) == 0 {
-			return rc, fmt.Errorf("blob %s: no reachable member has a replica with the expected compressed hash %s: %v: %w",
-				d, row.Packed.SHA256, errors.Join(silent...), catalog.ErrUnavailable)
+			return rc, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: no reachable member has a replica with the expected compressed hash %s: %v",
+				d, row.Packed.SHA256, errors.Join(silent...))
 		}
 		rc.Packed = row.Packed
 	}
 	if rc.RawSize <= 0 {
-		return rc, fmt.Errorf("blob %s: neither the catalog nor this node knows its size: %w", d, catalog.ErrNotFound)
+		return rc, errmsg.Errorf(catalog.ErrNotFound, "blob %s: neither the catalog nor this node knows its size", d)
 	}
 	rc.Holders = slices.Sorted(slices.Values(copies[rc.Packed]))
 	return rc, nil
@@ -274,7 +275,7 @@ func (r *Replicator) choose(d catalog.Digest, copies map[catalog.Packed][]catalo
 
 func noCopy(d catalog.Digest, silent []error) error {
 	if len(silent) > 0 {
-		return fmt.Errorf("blob %s: no reachable member holds a copy: %v: %w", d, errors.Join(silent...), catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: no reachable member holds a copy: %v", d, errors.Join(silent...))
 	}
-	return fmt.Errorf("blob %s: no member holds a copy, upload it again: %w", d, catalog.ErrNotFound)
+	return errmsg.Errorf(catalog.ErrNotFound, "blob %s: no member holds a copy, upload it again", d)
 }

@@ -2,12 +2,12 @@ package replication
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // lostCost is how many times as long as it took to count lost blobs the number is good for: that reads the whole
@@ -80,7 +80,7 @@ func (r *Replicator) countBlobs(ctx context.Context, away []catalog.NodeID) (Los
 		}
 		after = blobs[len(blobs)-1].Digest
 		if err := ctx.Err(); err != nil {
-			return LostBlobs{}, nil, fmt.Errorf("could not count lost blobs: %v: %w", err, catalog.ErrUnavailable)
+			return LostBlobs{}, nil, errmsg.Errorf(catalog.ErrUnavailable, "could not count lost blobs: %v", err)
 		}
 	}
 	c.blobs, c.copies, c.away, c.until = lost, copies, away, time.Now().Add(lostCost*time.Since(begun))

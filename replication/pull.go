@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/fault"
@@ -21,7 +22,7 @@ import (
 const repairWindow = 1 << 20
 
 // errOtherCopy says that a peer holds other packed bytes than those wanted.
-var errOtherCopy = fmt.Errorf("the peer's replica is compressed differently: %w", catalog.ErrConflict)
+var errOtherCopy = errmsg.Errorf(catalog.ErrConflict, "the peer's replica is compressed differently")
 
 // A Wanted is one packed form of a blob.
 type Wanted struct {
@@ -127,7 +128,7 @@ func (r *Replicator) fly(ctx context.Context, key flightKey, f *flight, t transf
 	}
 	f.entry, f.err = st.Replace(info)
 	if f.err == nil && f.entry.Packed != w.Packed {
-		f.err = fmt.Errorf("blob %s: the stored file has compressed hash %s, expected %s: %w", w.Digest, f.entry.Packed.SHA256, w.Packed.SHA256, catalog.ErrConflict)
+		f.err = errmsg.Errorf(catalog.ErrConflict, "blob %s: the stored file has compressed hash %s, expected %s", w.Digest, f.entry.Packed.SHA256, w.Packed.SHA256)
 	}
 }
 
@@ -244,10 +245,10 @@ func (r *Replicator) fetch(ctx context.Context, st *blobstore.Staging, t transfe
 		tried = append(tried, fmt.Errorf("from %s: %w", src, err))
 	}
 	if len(tried) == 0 {
-		return cab.Info{}, fmt.Errorf("blob %s: no other member to fetch it from: %w", w.Digest, catalog.ErrUnavailable)
+		return cab.Info{}, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: no other member to fetch it from", w.Digest)
 	}
 	// A conflict or a miss at the source is not what our caller has to tell apart.
-	return cab.Info{}, fmt.Errorf("blob %s: could not be fetched from any source: %v: %w", w.Digest, errors.Join(tried...), catalog.ErrUnavailable)
+	return cab.Info{}, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: could not be fetched from any source: %v", w.Digest, errors.Join(tried...))
 }
 
 // reportBadReplica makes a member verify a replica that repair could not copy. Otherwise the catalog would list that replica until the

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 const (
@@ -97,7 +98,7 @@ func (r *Replicator) stored(d catalog.Digest) (catalog.Blob, error) {
 		return row, err
 	}
 	if row.Retired || row.Packed.Size == 0 {
-		return row, fmt.Errorf("blob %s: deleted or not yet committed: %w", d, catalog.ErrNotFound)
+		return row, errmsg.Errorf(catalog.ErrNotFound, "blob %s: deleted or not yet committed", d)
 	}
 	return row, nil
 }
@@ -176,7 +177,7 @@ func (r *Replicator) openRemote(ctx context.Context, row catalog.Blob) (Blob, er
 			r.noteSilent(src)
 		}
 	}
-	return nil, fmt.Errorf("blob %s: could not be read from any replica: %v: %w", row.Digest, errors.Join(tried...), catalog.ErrUnavailable)
+	return nil, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: could not be read from any replica: %v", row.Digest, errors.Join(tried...))
 }
 
 // silentFor is how long a member that does not work is not asked again, after it gave nothing. Many

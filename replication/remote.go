@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/download"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/watchdog"
@@ -179,7 +180,7 @@ func (b *remoteBlob) fetch(p []byte, off int64) error {
 		}
 	}
 	tried = append(tried, b.ctx.Err())
-	return fmt.Errorf("blob %s: offset %d: %v: %w", b.row.Digest, off, errors.Join(tried...), catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: offset %d: %v", b.row.Digest, off, errors.Join(tried...))
 }
 
 // isGoodHolder reports whether a source is a member that is likely to send correct bytes now.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/fault"
@@ -356,7 +357,7 @@ func (r *Replicator) keepersShow(ctx context.Context, row catalog.Blob) error {
 		have, err := r.have(ctx, k, []catalog.Digest{row.Digest})
 		cancel()
 		if err == nil && (have[0] == nil || *have[0] != row.Packed) {
-			err = fmt.Errorf("the member has no replica: %w", catalog.ErrUnavailable)
+			err = errmsg.Errorf(catalog.ErrUnavailable, "the member has no replica")
 		}
 		if err != nil {
 			return fmt.Errorf("blob %s: keeping this replica until member %s confirms that it has one: %w", row.Digest, k, err)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 )
@@ -46,7 +47,7 @@ func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) 
 	if errors.Is(err, catalog.ErrConflict) {
 		confirmed, cerr := r.Confirm(ctx, []catalog.Digest{d})
 		if cerr != nil || len(confirmed) != 1 {
-			return rc, fmt.Errorf("%v: %w", errors.Join(err, cerr), catalog.ErrUnavailable)
+			return rc, errmsg.Errorf(catalog.ErrUnavailable, "%v", errors.Join(err, cerr))
 		}
 		return confirmed[0], nil
 	}
@@ -57,7 +58,7 @@ func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) 
 func (r *Replicator) localReceipt(d catalog.Digest) (catalog.Receipt, error) {
 	e, ok := r.local(d)
 	if !ok {
-		return catalog.Receipt{Digest: d}, fmt.Errorf("blob %s: replicate: this node has no intact copy: upload it again: %w", d, catalog.ErrUnavailable)
+		return catalog.Receipt{Digest: d}, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: replicate: this node has no intact copy: upload it again", d)
 	}
 	// The form is read here: since the caller stored the blob, that of another node
 	// may have taken its place.
@@ -229,10 +230,10 @@ func (r *Replicator) Accept(ctx context.Context, o Order) (catalog.Packed, error
 	}
 	established := err == nil && settled(row)
 	if established && row.Packed != o.Packed {
-		return row.Packed, fmt.Errorf("blob %s: the cluster uses compressed hash %s, but %s was requested: %w", o.Digest, row.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
+		return row.Packed, errmsg.Errorf(catalog.ErrConflict, "blob %s: the cluster uses compressed hash %s, but %s was requested", o.Digest, row.Packed.SHA256, o.Packed.SHA256)
 	}
 	if e, ok := r.local(o.Digest); ok && e.Packed != o.Packed && !established && string(e.Packed.SHA256[:]) < string(o.Packed.SHA256[:]) {
-		return e.Packed, fmt.Errorf("blob %s: this node stores compressed hash %s, but %s was requested: %w", o.Digest, e.Packed.SHA256, o.Packed.SHA256, catalog.ErrConflict)
+		return e.Packed, errmsg.Errorf(catalog.ErrConflict, "blob %s: this node stores compressed hash %s, but %s was requested", o.Digest, e.Packed.SHA256, o.Packed.SHA256)
 	}
 	sources := []catalog.NodeID{o.Source}
 	for _, h := range r.byReach(row.Holders) {

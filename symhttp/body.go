@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // chunkBytes is how much of a body has to arrive within Config.ChunkTimeout.
@@ -26,7 +27,7 @@ func Receive[T any](rq *Request, what string, size int64, read func(body io.Read
 	acquired := s.uploads.acquire(s.waits)
 	_ = rq.SetReadDeadline(time.Now().Add(s.cfg.ReadTimeout)) // the wait does not count against the client; fails only if it is gone
 	if !acquired {
-		return answer, fmt.Errorf("%s: this node is busy with %d other uploads: try again later: %w", what, s.cfg.MaxUploads, catalog.ErrUnavailable)
+		return answer, errmsg.Errorf(catalog.ErrUnavailable, "%s: this node is busy with %d other uploads: try again later", what, s.cfg.MaxUploads)
 	}
 	defer s.uploads.release()
 	return ReceiveUnlimited(rq, size, read)

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp/gate"
 )
 
@@ -179,7 +180,7 @@ func (s *Server) serve(rc *fasthttp.RequestCtx, path string) {
 		rc.Response.Header.Set("Allow", strings.Join(allow, ", "))
 		s.Fail(rc, Refuse(http.StatusMethodNotAllowed, "method %s is not allowed for %s: use %s", rc.Method(), Clip(path), strings.Join(allow, " or ")))
 	default:
-		s.Fail(rc, fmt.Errorf("path %q: no such route: %w", Clip(path), catalog.ErrNotFound))
+		s.Fail(rc, errmsg.Errorf(catalog.ErrNotFound, "path %q: no such route", Clip(path)))
 	}
 }
 

@@ -3,7 +3,6 @@ package symhttp
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -16,6 +15,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/serve/requestlog"
 	"symkeep/internal/sys/quietlog"
@@ -225,7 +225,7 @@ func sameOrigin(rc *fasthttp.RequestCtx) error {
 		r.Header.Set(name, string(rc.Request.Header.Peek(name)))
 	}
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return fmt.Errorf("cross-origin %s request from %q: only pages served by %q may send this request: %w", r.Method, r.Header.Get("Origin"), r.Host, api.ErrRefused)
+		return errmsg.Errorf(api.ErrRefused, "cross-origin %s request from %q: only pages served by %q may send this request", r.Method, r.Header.Get("Origin"), r.Host)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/symhttp/conns"
 	"symkeep/symhttp/gate"
@@ -32,13 +33,13 @@ func (r *refusal) Unwrap() error { return r.err }
 
 // Refuse returns an error for a malformed request, which Fail answers with the given status. It wraps catalog.ErrInvalid.
 func Refuse(status int, format string, args ...any) error {
-	return &refusal{status, fmt.Errorf(format+": %w", append(args, catalog.ErrInvalid)...)}
+	return &refusal{status, errmsg.Errorf(catalog.ErrInvalid, format, args...)}
 }
 
 // Fail answers with an error as JSON. It is the only function that turns errors into status codes.
 func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("request timed out: %v: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "request timed out: %v", err)
 	}
 	e := api.NewError(err, s.cfg.Node)
 	var r *refusal

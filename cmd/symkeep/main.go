@@ -18,7 +18,7 @@ import (
 
 	"symkeep/cmd/symkeep/internal/cmdline"
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/defuse"
 	"symkeep/ops"
@@ -84,12 +84,15 @@ func isCompletion(args []string) bool {
 // message is the text of an error; a usage error is one line that says where to
 // read on.
 func message(cmd *cobra.Command, err error, code int) string {
-	text := render.ErrorText(catalog.Text(err))
+	text := err.Error()
 	if errors.Is(err, context.Canceled) {
 		text = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted")
 	}
 	if code == ops.ExitUsage {
 		text = strings.ReplaceAll(text, "\n", "; ") + fmt.Sprintf(" (see `%s --help`)", cmd.CommandPath())
+	}
+	if r := errmsg.RemedyOf(err); !r.IsZero() {
+		text += "\nhint: " + r.Text
 	}
 	return text
 }

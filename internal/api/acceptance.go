@@ -2,12 +2,12 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"path"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // An AcceptRequest is the body of POST /api/v1/releases/accept. It waives gaps (missing symbols) that a release check reports, either by
@@ -83,8 +83,8 @@ func (c *Client) AcceptGaps(ctx context.Context, q AcceptRequest) (Acceptances, 
 		files += len(g.Paths)
 	}
 	if files > catalog.MaxAcceptances { // fail before the first batch is stored
-		return Acceptances{}, fmt.Errorf("cannot accept %d files, the limit is %d: accept their directories instead: %w",
-			files, catalog.MaxAcceptances, catalog.ErrConflict)
+		return Acceptances{}, errmsg.Errorf(catalog.ErrConflict, "cannot accept %d files, the limit is %d: accept their directories instead",
+			files, catalog.MaxAcceptances)
 	}
 	var all Acceptances
 	for _, batch := range gapBatches(q.Gaps) {

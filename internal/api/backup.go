@@ -2,13 +2,13 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // BlobsRequest is POST /api/v1/blobs: what the cluster knows of blobs.
@@ -71,7 +71,7 @@ func (c *Client) stream(ctx context.Context, path string) (io.ReadCloser, int64,
 	}
 	if resp.ContentLength < 0 {
 		resp.Body.Close()
-		return nil, 0, fmt.Errorf("%s%s: the response has no Content-Length; check whether a proxy removes it: %w", c.base, path, catalog.ErrUnavailable)
+		return nil, 0, errmsg.Errorf(catalog.ErrUnavailable, "%s%s: the response has no Content-Length; check whether a proxy removes it", c.base, path)
 	}
 	return resp.Body, resp.ContentLength, nil
 }
@@ -83,7 +83,7 @@ func (c *Client) BlobStates(ctx context.Context, digests []catalog.Digest) ([]Bl
 		return nil, err
 	}
 	if len(out.Blobs) != len(digests) {
-		return nil, fmt.Errorf("%s: received %d results for %d digests: %w", c.base, len(out.Blobs), len(digests), catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "%s: received %d results for %d digests", c.base, len(out.Blobs), len(digests))
 	}
 	return out.Blobs, nil
 }

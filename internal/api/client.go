@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Client speaks /api/v1 to one server. It keeps connections open between calls.
@@ -34,7 +35,7 @@ func NewClient(base string) (*Client, error) {
 	}
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 		host := base[strings.LastIndex(base, "@")+1:] // what is before may be a password
-		return nil, fmt.Errorf("server %q: expected a URL such as http://symbols:8480: %w", host, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "server %q: expected a URL such as http://symbols:8480", host)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DialContext = (&net.Dialer{Timeout: 4 * time.Second, KeepAlive: 15 * time.Second}).DialContext
@@ -214,7 +215,7 @@ func (c *Client) FindAs(ctx context.Context, token string, queries []FindQuery) 
 
 func (c *Client) answersTo(queries []FindQuery, out FindAnswers, err error) ([]FindResponse, error) {
 	if err == nil && len(out.Answers) != len(queries) {
-		err = fmt.Errorf("%s: received %d results for %d queries: %w", c.base, len(out.Answers), len(queries), catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%s: received %d results for %d queries", c.base, len(out.Answers), len(queries))
 	}
 	return out.Answers, err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -81,7 +82,7 @@ func (c *Crash) RuleCount() (n int) {
 // Validate checks the limits and references of a crash. The error wraps catalog.ErrInvalid, and quotes nothing from a stack.
 func (c *Crash) Validate() error {
 	if err := c.validate(); err != nil {
-		return fmt.Errorf("crash: %w: %w", err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "crash: %w", err)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -19,7 +20,7 @@ func (c *Crash) NameModules(choices []string) error {
 	for _, choice := range choices {
 		at := strings.LastIndex(choice, "=") // a process title may have the sign, too
 		if at <= 0 || symid.BaseName(choice[at+1:]) == "" {
-			return fmt.Errorf("module %.200q: expected NAME=FILE, where NAME is the module in the crash and FILE is the pushed file: %w", choice, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "module %.200q: expected NAME=FILE, where NAME is the module in the crash and FILE is the pushed file", choice)
 		}
 		name, found := choice[:at], false
 		for i, m := range c.Modules {
@@ -28,7 +29,7 @@ func (c *Crash) NameModules(choices []string) error {
 			}
 		}
 		if !found {
-			return fmt.Errorf("module %.200q: the name does not match any module in the crash that is missing an ID%s: %w", name, c.listWithoutID(), catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "module %.200q: the name does not match any module in the crash that is missing an ID%s", name, c.listWithoutID())
 		}
 	}
 	c.Modules = named

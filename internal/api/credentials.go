@@ -5,13 +5,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // HeaderToken is the header for the token if the URL of the server has a password, which needs the header
@@ -26,7 +27,7 @@ func (c *Client) UseToken(secret string) error {
 	case err != nil:
 		return err
 	case kind != access.API:
-		return fmt.Errorf("token: the prefix %s marks a debugger token, but commands need an API token, which starts with %s: %w", kind, access.API, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "token: the prefix %s marks a debugger token, but commands need an API token, which starts with %s", kind, access.API)
 	}
 	if err := c.CheckPrivate(); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (c *Client) CheckPrivate() error {
 		return err
 	}
 	if u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return fmt.Errorf("%s: tokens are only sent over HTTPS, so that they cannot be intercepted; use https://%s: %w", c.base, u.Host, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s: tokens are only sent over HTTPS, so that they cannot be intercepted; use https://%s", c.base, u.Host)
 	}
 	return nil
 }
@@ -68,7 +69,7 @@ func (c *Client) TrustCA(pem []byte) error {
 		pool = x509.NewCertPool()
 	}
 	if !pool.AppendCertsFromPEM(pem) {
-		return fmt.Errorf("no certificate found; expected PEM (-----BEGIN CERTIFICATE-----) or DER format: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "no certificate found; expected PEM (-----BEGIN CERTIFICATE-----) or DER format")
 	}
 	for _, h := range []*http.Client{c.http, c.fresh} {
 		t := h.Transport.(*http.Transport)
@@ -113,21 +114,20 @@ func (c *Client) Authority(ctx context.Context) (Authority, error) {
 	return a, resp.Body.Close()
 }
 
-// explainRefusal returns the message for a request that a node has refused, with one remedy.
-func (c *caller) explainRefusal(e *Error) string {
-	const getToken = ": get one from `symkeep token create`, then run `symkeep login` or set SYMKEEP_TOKEN"
+// explainRefusal chooses the remedy for a request that a node has refused, because only the client knows where its token came from.
+func (c *caller) explainRefusal(e *Error) {
+	const getToken = "get a token from `symkeep token create`, then run `symkeep login` or set SYMKEEP_TOKEN"
 	token := c.token.Load()
 	anonymous := token == nil && c.user == nil && !strings.Contains(c.base, "/t/")
-	hasRemedy := strings.Contains(e.Message, "SYMKEEP_TOKEN") || strings.Contains(e.Message, "--trust-proxy")
 	switch {
-	case anonymous && e.Status == http.StatusUnauthorized: // the node's advice is meant for other clients
-		return "this request needs a token" + getToken + "; to create the first token, add --data-dir on a node"
-	case hasRemedy:
-		return e.Message
+	case anonymous && e.Status == http.StatusUnauthorized: // the node's remedy is meant for other clients
+		e.Reword("this request needs a token", remedy.Say(getToken+"; to create the first token, add --data-dir on a node"))
+	case !e.Remedy.IsZero():
 	case anonymous:
-		return e.Message + "; the request had no token" + getToken
+		e.Reword(e.Text, remedy.Say(getToken))
 	case token != nil && token.until != nil:
-		return e.Message + ": the trust rule for this CI job does not allow this; see `symkeep cluster trust list`"
+		e.Reword(e.Text, remedy.Say("check the trust rule for this CI job with `symkeep cluster trust list`"))
+	default:
+		e.Reword(e.Text, remedy.Say("set SYMKEEP_TOKEN or --token-file to a token with the required permission"))
 	}
-	return e.Message + ": set SYMKEEP_TOKEN or --token-file to a token with the required permission"
 }

@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An ErrorBody is the body of every answer that is not a success.
@@ -17,8 +20,11 @@ type ErrorBody struct {
 // An Error says why.
 type Error struct {
 	Code    string `json:"code"`    // the kind of error, which never changes its meaning; one of the Code constants
-	Message string `json:"message"` // what was found, what was expected, what to do
+	Message string `json:"message"` // the text and the remedy as one line
 	Node    string `json:"node,omitempty"`
+
+	Text   string        `json:"text,omitempty"`  // what happened
+	Remedy remedy.Remedy `json:"remedy,omitzero"` // what to do
 
 	Status int `json:"-"`
 
@@ -55,7 +61,7 @@ func IsUnknownRoute(err error) bool {
 
 // ErrElsewhere says that another process runs as the node that asks, on a data directory of
 // which one is a copy. It wraps catalog.ErrConflict.
-var ErrElsewhere = fmt.Errorf("keep one of them, and start the other with an empty data directory: %w", catalog.ErrConflict)
+var ErrElsewhere = errmsg.Errorf(catalog.ErrConflict, "keep one of them, and start the other with an empty data directory")
 
 // ErrLost says that no member of the cluster has a copy of a blob any more. No retry helps.
 var ErrLost = errors.New("all replicas of the file are lost; push it again")
@@ -87,7 +93,8 @@ func NewError(err error, node string) *Error {
 	if err == nil {
 		return nil
 	}
-	e := &Error{Code: CodeInternal, Message: catalog.Text(err), Node: node, Status: http.StatusInternalServerError}
+	e := &Error{Code: CodeInternal, Node: node, Status: http.StatusInternalServerError}
+	e.Reword(err.Error(), errmsg.RemedyOf(err))
 	for _, c := range codes {
 		if errors.Is(err, c.err) {
 			e.Code, e.Status = c.code, c.status
@@ -97,13 +104,22 @@ func NewError(err error, node string) *Error {
 	return e
 }
 
-// Error returns the message with the node that answered.
-func (e *Error) Error() string {
-	if e.Node == "" {
-		return e.Message
-	}
-	return fmt.Sprintf("%s (node %s)", e.Message, e.Node)
+// Reword replaces the text and the remedy.
+func (e *Error) Reword(text string, r remedy.Remedy) {
+	e.Text, e.Remedy, e.Message = text, r, r.After(text)
 }
+
+// Error returns the text with the node that answered.
+func (e *Error) Error() string {
+	text := cmp.Or(e.Text, e.Message)
+	if e.Node == "" {
+		return text
+	}
+	return fmt.Sprintf("%s (node %s)", text, e.Node)
+}
+
+// Advice implements errmsg.Advised.
+func (e *Error) Advice() remedy.Remedy { return e.Remedy }
 
 // Unwrap returns the sentinel that the code stands for, nil for an internal error.
 func (e *Error) Unwrap() error {

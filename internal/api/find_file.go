@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/url"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // MaxFindFile bounds the file in one request, in bytes.
@@ -141,7 +141,7 @@ func (c *Client) FindFile(ctx context.Context, name string, size int64, body io.
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&out); err != nil {
-		return out, fmt.Errorf("%s: the report is truncated: %v: %w", c.base, err, catalog.ErrUnavailable)
+		return out, errmsg.Errorf(catalog.ErrUnavailable, "%s: the report is truncated: %v", c.base, err)
 	}
 	return out, nil
 }

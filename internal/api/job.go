@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -81,7 +82,7 @@ func (c *caller) login(ctx context.Context, job JobToken, used *clientToken) err
 		return nil, c.exchange(WithJobToken(ctx, nil), job)
 	})
 	if ctx.Err() == nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
-		err = fmt.Errorf("the request timed out: %w", catalog.ErrUnavailable) // the login belonged to another request, whose context has ended
+		err = errmsg.Errorf(catalog.ErrUnavailable, "the request timed out") // the login belonged to another request, whose context has ended
 	}
 	return err
 }
@@ -96,9 +97,9 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 	case errors.Is(err, oidc.ErrNoJob), errors.Is(err, catalog.ErrUnavailable):
 		return err
 	case err != nil:
-		return fmt.Errorf("%w: %w", err, ErrRefused)
+		return errmsg.Errorf(ErrRefused, "%w", err)
 	case u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()):
-		return fmt.Errorf("its token is only sent over HTTPS, so that it cannot be intercepted; use https://%s: %w", u.Host, ErrRefused)
+		return errmsg.Errorf(ErrRefused, "its token is only sent over HTTPS, so that it cannot be intercepted; use https://%s", u.Host)
 	}
 	var out ExchangeResponse
 	if _, err := c.call(ctx, "POST", exchangePath, ExchangeRequest{IDToken: token}, &out); err != nil {
@@ -112,7 +113,7 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 // load balancer may not know the new token yet.
 func (c *caller) repeat(req *http.Request) (*http.Response, error) {
 	if req.Body != nil && req.Body != http.NoBody && req.GetBody == nil {
-		return nil, fmt.Errorf("%s: this CI job's token was renewed, so the file must be sent again: %w", c.base, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "%s: this CI job's token was renewed, so the file must be sent again", c.base)
 	}
 	pause := tokenPause
 	for i := 0; ; i++ {

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"syscall"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // This file has the server and the client of the socket in the data directory of a node. A user who can open the socket
@@ -49,11 +49,11 @@ func explainLocal(dataDir string, err error) error {
 	_, idErr := os.Stat(filepath.Join(dataDir, "node-id"))
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("data directory %s: %s: %w", dataDir, localUsers, ErrRefused)
+		return errmsg.Errorf(ErrRefused, "data directory %s: %s", dataDir, localUsers)
 	case errors.Is(idErr, fs.ErrNotExist):
-		return fmt.Errorf("data directory %s: no node data found; use the same --data-dir as for `symkeep node`: %w", dataDir, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "data directory %s: no node data found; use the same --data-dir as for `symkeep node`", dataDir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("data directory %s: its node is not running; start the node first: %w", dataDir, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s: its node is not running; start the node first", dataDir)
 	}
-	return fmt.Errorf("data directory %s: %v: %w", dataDir, err, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s: %v", dataDir, err)
 }

@@ -1,13 +1,13 @@
 package api
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // ParsePeriod parses a day such as 2026-05-17, a time of RFC 3339, or an age such as 7d or 12h, which is the
@@ -23,8 +23,8 @@ func ParsePeriod(text string, now time.Time) (begin, end time.Time, err error) {
 	}
 	ago, ok := subtractAge(now, text)
 	if !ok {
-		return begin, end, fmt.Errorf("time %.64q: expected a day such as 2026-05-17, a time such as 2026-05-17T08:30:00Z, or an age such as 12h, 7d, "+
-			"2w, 6mo or 1y: %w", text, catalog.ErrInvalid)
+		return begin, end, errmsg.Errorf(catalog.ErrInvalid, "time %.64q: expected a day such as 2026-05-17, a time such as 2026-05-17T08:30:00Z, or an age such as 12h, 7d, "+
+			"2w, 6mo or 1y", text)
 	}
 	return ago, ago, nil
 }

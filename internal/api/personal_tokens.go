@@ -2,11 +2,12 @@ package api
 
 import (
 	"context"
-	"fmt"
+
+	"symkeep/internal/errmsg"
 )
 
 // ErrNoSession rejects a request about personal tokens from any other kind of login.
-var ErrNoSession = fmt.Errorf("to manage your own tokens, log in to the web interface with single sign-on, and open the Connect page: %w", ErrRefused)
+var ErrNoSession = errmsg.Errorf(ErrRefused, "to manage your own tokens, log in to the web interface with single sign-on, and open the Connect page")
 
 // PersonalTokens is the response to GET /api/v1/personal-tokens.
 type PersonalTokens struct {

@@ -2,10 +2,10 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Change is an operation on packages.
@@ -71,17 +71,17 @@ func (r PlanRequest) Validate() error {
 	switch r.Change {
 	case ChangeDelete, ChangePurge, ChangeUndelete, ChangePin, ChangeUnpin, ChangeRetry:
 	default:
-		return fmt.Errorf("change %.64q: expected delete, purge, undelete, pin, unpin or retry: %w", r.Change, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "change %.64q: expected delete, purge, undelete, pin, unpin or retry", r.Change)
 	}
 	switch {
 	case len(r.Packages) == 0 && !r.Query.Narrows():
-		return fmt.Errorf("this would select every package; specify package IDs or a filter, such as a product: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "this would select every package; specify package IDs or a filter, such as a product")
 	case len(r.Packages) > MaxPlannedIDs:
-		return fmt.Errorf("too many package IDs (%d); the limit is %d: %w", len(r.Packages), MaxPlannedIDs, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "too many package IDs (%d); the limit is %d", len(r.Packages), MaxPlannedIDs)
 	case r.Listed < 0:
-		return fmt.Errorf("listed %d: expected a number of packages: %w", r.Listed, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "listed %d: expected a number of packages", r.Listed)
 	case r.Query.Limit < 0 || r.Query.Limit > MaxPlanned:
-		return fmt.Errorf("limit %d: expected at most %d packages: %w", r.Query.Limit, MaxPlanned, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "limit %d: expected at most %d packages", r.Query.Limit, MaxPlanned)
 	}
 	return nil
 }

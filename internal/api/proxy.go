@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+
+	"symkeep/internal/errmsg"
 )
 
 // This file tells what proxies have to do with a failure: those before a node, and those that
@@ -51,7 +53,7 @@ func (c *caller) through(req *http.Request) string {
 // will go on to; all else may pass.
 func checkTunnel(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
 	if codeOf(resp.StatusCode) == CodeRefused {
-		return fmt.Errorf("the proxy rejected the connection with %s: %w", resp.Status, ErrRefused)
+		return errmsg.Errorf(ErrRefused, "the proxy rejected the connection with %s", resp.Status)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/upstream"
 )
 
@@ -29,7 +30,7 @@ const HeaderProbe = "X-Symkeep-Probe"
 var ErrUpstreamDown = errors.New("an upstream is down")
 
 // ErrEmbedsSource refuses the download of one file. It wraps ErrRefused.
-var ErrEmbedsSource = fmt.Errorf("the file embeds source code, so it requires a token with access to source files: %w", ErrRefused)
+var ErrEmbedsSource = errmsg.Errorf(ErrRefused, "the file embeds source code, so it requires a token with access to source files")
 
 // HeaderNoBinary, in the 404 of a probe for a dSYM, says that the binary with that UUID is missing too.
 const HeaderNoBinary = "X-Symkeep-No-Binary"
@@ -122,7 +123,7 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 	case hasStatus(err, http.StatusNotFound):
 		return nil, fmt.Errorf("%s: %w", path, &e.miss.MissError)
 	case hasStatus(err, http.StatusUnauthorized):
-		return nil, fmt.Errorf("%s: the token is missing, invalid or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file: %w", c.base, ErrRefused)
+		return nil, errmsg.Errorf(ErrRefused, "%s: the token is missing, invalid or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file", c.base)
 	}
 	return resp, err
 }
@@ -146,5 +147,5 @@ func (d Download) Read(p []byte) (int, error) {
 
 // BrokenDownload returns the error for a body that cannot be read. It wraps catalog.ErrUnavailable, because a retry may succeed.
 func BrokenDownload(cause error) error {
-	return fmt.Errorf("the download is truncated or corrupt: %v: %w", cause, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "the download is truncated or corrupt: %v", cause)
 }

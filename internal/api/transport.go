@@ -16,6 +16,8 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // maxAnswer bounds a JSON answer.
@@ -103,13 +105,13 @@ func (c *caller) call(ctx context.Context, method, path string, in, out any) (ht
 	case c.typed && !c.reachedNode.Load() && isStrange(resp, err):
 		return nil, c.wrongServer()
 	}
-	return nil, fmt.Errorf("%s%s: the response is truncated or not JSON: %v: %w", c.base, path, err, catalog.ErrUnavailable)
+	return nil, errmsg.Errorf(catalog.ErrUnavailable, "%s%s: the response is truncated or not JSON: %v", c.base, path, err)
 }
 
 // decodeAnswer decodes the JSON answer of the server at base.
 func decodeAnswer(base string, r io.Reader, out any) error {
 	if err := json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(out); err != nil {
-		return fmt.Errorf("%s: the response is truncated or not JSON: %v: %w", base, err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%s: the response is truncated or not JSON: %v", base, err)
 	}
 	return nil
 }
@@ -131,12 +133,12 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	e.Node = cmp.Or(e.Node, resp.Header.Get(HeaderNode))
 	switch {
 	case resp.Header.Get(HeaderNode) == "":
-		e.Message += c.through(req)
+		e.Reword(cmp.Or(e.Text, e.Message)+c.through(req), e.Remedy)
 	case e.Code == CodeRefused && c.typed && !strings.HasSuffix(req.URL.Path, exchangePath): // that says what is wrong with the CI job
-		e.Message = c.explainRefusal(e)
+		c.explainRefusal(e)
 	case c.typed && IsUnknownRoute(e): // a caller would think that the object of its request does not exist
 		e.Code = CodeWrongServer
-		e.Message = fmt.Sprintf("%s: the server does not support %s %s; if it runs an older version, upgrade it", c.base, req.Method, req.URL.Path)
+		e.Reword(fmt.Sprintf("%s: the server does not support %s %s", c.base, req.Method, req.URL.Path), remedy.Say("if it runs an older version, upgrade it"))
 	}
 	return nil, e
 }
@@ -153,6 +155,9 @@ func (c *caller) readError(resp *http.Response) *Error {
 	var wrapped ErrorBody
 	if json.Unmarshal(b, &wrapped) == nil && wrapped.Error != nil && wrapped.Error.Code != "" {
 		e = wrapped.Error
+		if e.Text == "" {
+			e.Reword(catalog.OldErrorText(e.Message), remedy.Remedy{})
+		}
 	} else {
 		e.Code = codeOf(resp.StatusCode)
 		text := strings.TrimSpace(string(b))

@@ -2,12 +2,12 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // expectFrom is the size from which a server is asked for its consent first: below it,
@@ -27,7 +27,7 @@ func (c *Client) UploadOffset(ctx context.Context, id catalog.PackageID, d catal
 	resp.Body.Close()
 	h := resp.Header
 	if offset, err = strconv.ParseInt(h.Get(HeaderUploadOffset), 10, 64); err != nil {
-		return 0, false, fmt.Errorf("%s: header %s: %q is not a number: %w", c.base, HeaderUploadOffset, h.Get(HeaderUploadOffset), catalog.ErrUnavailable)
+		return 0, false, errmsg.Errorf(catalog.ErrUnavailable, "%s: header %s: %q is not a number", c.base, HeaderUploadOffset, h.Get(HeaderUploadOffset))
 	}
 	length, err := strconv.ParseInt(h.Get(HeaderUploadLength), 10, 64)
 	return offset, err == nil && length == offset, nil

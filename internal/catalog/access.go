@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 // Access says which requests need a token. The zero value asks for none. Tokens exist since feature
@@ -54,7 +56,7 @@ func ParseRole(s string) (Role, error) {
 	if r := Role(strings.ToLower(s)); slices.Contains(roles, r.base()) {
 		return r, nil
 	}
-	return "", fmt.Errorf("role %.64q: expected reader, pusher or operator, or push-only for CI jobs: %w", s, ErrInvalid)
+	return "", errmsg.Errorf(ErrInvalid, "role %.64q: expected reader, pusher or operator, or push-only for CI jobs", s)
 }
 
 // Includes reports whether r ranks at least as high as other. RolePushOnly ranks as RolePusher, and Grant.MayDestroy tells them
@@ -93,13 +95,13 @@ func (g Grant) Validate() error {
 		return err
 	}
 	if len(g.Products) > 0 && g.Role.base() != RolePusher && g.Role != RoleReader {
-		return fmt.Errorf("role %s: only pusher, reader and debugger tokens can be scoped to products: %w", g.Role, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "role %s: only pusher, reader and debugger tokens can be scoped to products", g.Role)
 	}
 	if g.NoSources && g.Role != RoleReader {
-		return fmt.Errorf("role %s: source access can only be denied to readers and debuggers: %w", g.Role, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "role %s: source access can only be denied to readers and debuggers", g.Role)
 	}
 	if len(g.Products) > MaxProducts || slices.Contains(g.Products, "") {
-		return fmt.Errorf("%d products: expected at most %d non-empty names: %w", len(g.Products), MaxProducts, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "%d products: expected at most %d non-empty names", len(g.Products), MaxProducts)
 	}
 	for _, p := range g.Products {
 		if err := CheckText("product", p, MaxText); err != nil {
@@ -155,13 +157,13 @@ func (t Token) Expired(now time.Time) bool { return !t.Expires.IsZero() && !now.
 // Validate refuses a row that cannot be stored. Errors wrap ErrInvalid.
 func (t Token) Validate() error {
 	if t.Hash.IsZero() || t.Created.IsZero() {
-		return fmt.Errorf("token %q: the hash or the creation time is missing: %w", t.Label, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "token %q: the hash or the creation time is missing", t.Label)
 	}
 	if t.Debugger && t.Role != RoleReader {
-		return fmt.Errorf("token %q: the role is %s, but a debugger token must have the reader role: %w", t.Label, t.Role, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "token %q: the role is %s, but a debugger token must have the reader role", t.Label, t.Role)
 	}
 	if t.Personal && (t.Role != RoleReader || t.Owner == nil || len(t.Owner.Rules) == 0) {
-		return fmt.Errorf("token %q: a personal token must have the reader role, an owner and a trust rule: %w", t.Label, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "token %q: a personal token must have the reader role, an owner and a trust rule", t.Label)
 	}
 	if err := t.Grant.Validate(); err != nil {
 		return err
@@ -200,11 +202,11 @@ const MaxJobRules = 200
 func (r JobRule) Validate() error {
 	u, err := url.Parse(r.Issuer)
 	if err != nil || u.Host == "" || u.User != nil || u.RawQuery != "" || (u.Scheme != "https" && u.Scheme != "http") || len(r.Issuer) > MaxText {
-		return fmt.Errorf("issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com: %w", r.Issuer, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com", r.Issuer)
 	}
 	if r.Audience == "" || len(r.Claims) == 0 || len(r.Claims) > MaxLabels {
-		return fmt.Errorf("issuer %s: found audience %q and %d claims, but a rule needs an audience and 1 to %d claims; without a claim, any user of the issuer could log in: %w",
-			r.Issuer, r.Audience, len(r.Claims), MaxLabels, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "issuer %s: found audience %q and %d claims, but a rule needs an audience and 1 to %d claims; without a claim, any user of the issuer could log in",
+			r.Issuer, r.Audience, len(r.Claims), MaxLabels)
 	}
 	if err := r.Grant.Validate(); err != nil {
 		return err
@@ -212,13 +214,13 @@ func (r JobRule) Validate() error {
 	texts := map[string]string{"audience": r.Audience, "label": r.Label, "creator": r.Creator, "JWKS URL": r.KeysURL}
 	for name, value := range r.Claims {
 		if name == "" || value == "" {
-			return fmt.Errorf("issuer %s: claim %q is %q, expected NAME=VALUE: %w", r.Issuer, name, value, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "issuer %s: claim %q is %q, expected NAME=VALUE", r.Issuer, name, value)
 		}
 		texts["claim name"], texts["claim "+name] = name, value
 	}
 	for what, text := range texts {
 		if CheckText(what, text, MaxText) != nil { // its text depends on the order of the map
-			return fmt.Errorf("issuer %s: a value is not plain UTF-8 text, or is longer than %d bytes: %w", r.Issuer, MaxText, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "issuer %s: a value is not plain UTF-8 text, or is longer than %d bytes", r.Issuer, MaxText)
 		}
 	}
 	return nil

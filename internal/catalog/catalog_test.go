@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestText(t *testing.T) {
 	err := fmt.Errorf("node a: no leader: %w", catalog.ErrUnavailable)
 	err = fmt.Errorf("no leader could remove b: %v: %w", fmt.Errorf("%w: %w", err, catalog.ErrUnavailable), catalog.ErrUnavailable)
-	if got, want := catalog.Text(err), "no leader could remove b: node a: no leader: unavailable for now"; got != want {
+	if got, want := errmsg.Line(err), "no leader could remove b: node a: no leader: unavailable for now"; got != want {
 		t.Errorf("Text = %q, want %q", got, want)
 	}
 }

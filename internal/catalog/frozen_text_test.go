@@ -16,10 +16,6 @@ func TestFrozenText(t *testing.T) {
 	rulesHash := sha256.Sum256([]byte(`"My App" "main" 1 2 3 false` + "\n" + `["v*"]`))
 
 	for _, tt := range []struct{ reader, got, want string }{
-		{"render.ErrorText", catalog.ErrNotFound.Error(), "not found"},
-		{"render.ErrorText", catalog.ErrInvalid.Error(), "invalid"},
-		{"render.ErrorText", catalog.ErrConflict.Error(), "conflicting state"},
-		{"render.ErrorText", catalog.ErrUnavailable.Error(), "unavailable for now"},
 		{"the importer", settings.PinOf(tagged), "pinned by its tag v1.0"},
 		{"the notification worker", catalog.LoginLabel, "login of"},
 		{"the notification worker", catalog.TargetWebhook, "webhook "},

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 // A NodeID identifies a node. It is the random UUID in its data directory, in
@@ -134,7 +136,7 @@ func (s Settings) Validate() error {
 		bad = append(bad, err.Error())
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("settings: %s: %w", strings.Join(bad, "; "), ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "settings: %s", strings.Join(bad, "; "))
 	}
 	return nil
 }
@@ -146,7 +148,7 @@ var urlForm = regexp.MustCompile(`^https?://(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z._-]+)
 func CheckURL(s string) error {
 	if s != "" && (len(s) > MaxText || !urlForm.MatchString(s)) {
 		// s is not quoted, because it may hold a password.
-		return fmt.Errorf("cluster URL: expected a URL such as https://symbols.example.org, without credentials or a query string: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "cluster URL: expected a URL such as https://symbols.example.org, without credentials or a query string")
 	}
 	return nil
 }

@@ -2,10 +2,11 @@ package catalog
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"symkeep/internal/errmsg"
 )
 
 // This file owns the way in which people write products and branches in tokens, and in notification, retention and trust rules: names
@@ -20,7 +21,7 @@ func ParseNames(texts ...string) ([]string, error) {
 	var list nameList
 	for _, text := range texts {
 		if err := list.parse(text); err != nil {
-			return nil, fmt.Errorf("%.80q: %w: %w", text, err, ErrInvalid)
+			return nil, errmsg.Errorf(ErrInvalid, "%.80q: %w", text, err)
 		}
 	}
 	return list.names, nil
@@ -30,14 +31,14 @@ func ParseNames(texts ...string) ([]string, error) {
 // in a script doesn't grant access to everything.
 func ParseGrantedProducts(texts ...string) ([]string, error) {
 	if at := slices.IndexFunc(texts, isBlank); at >= 0 {
-		return nil, fmt.Errorf("%.80q: %w: %w", texts[at], errNoNames, ErrInvalid)
+		return nil, errmsg.Errorf(ErrInvalid, "%.80q: %w", texts[at], errNoNames)
 	}
 	names, err := ParseNames(texts...)
 	if err != nil || slices.Equal(names, []string{"*"}) {
 		return nil, err
 	}
 	if at := slices.IndexFunc(names, func(name string) bool { return !NewPattern(name).IsExact() }); at >= 0 {
-		return nil, fmt.Errorf("%.80q: access cannot be granted by a pattern: list each product, or write all: %w", names[at], ErrInvalid)
+		return nil, errmsg.Errorf(ErrInvalid, "%.80q: access cannot be granted by a pattern: list each product, or write all", names[at])
 	}
 	return names, nil
 }

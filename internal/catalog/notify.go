@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
 )
 
 // An Outcome is what a NotifyRule can ask for.
@@ -193,12 +195,12 @@ func IgnoresSymbol(patterns []string, module, id string) bool {
 // well-formed is checked when a rule is set: it depends on the version of the program.
 func checkNotifyRules(rules []NotifyRule, from string) error {
 	if len(rules) > MaxNotifyRules {
-		return fmt.Errorf("too many notification rules (%d); the limit is %d: %w", len(rules), MaxNotifyRules, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "too many notification rules (%d); the limit is %d", len(rules), MaxNotifyRules)
 	}
 	size, names := 0, map[string]bool{}
 	for _, r := range rules {
 		if r.Name == "" || names[r.Name] {
-			return fmt.Errorf("notification rule %.64q: each rule needs a unique name: %w", r.Name, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "notification rule %.64q: each rule needs a unique name", r.Name)
 		}
 		names[r.Name] = true
 		if err := r.validate(from); err != nil {
@@ -209,7 +211,7 @@ func checkNotifyRules(rules []NotifyRule, from string) error {
 		}
 	}
 	if size > maxListText {
-		return fmt.Errorf("the notification rules take up %d bytes; the limit is %d: %w", size, maxListText, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "the notification rules take up %d bytes; the limit is %d", size, maxListText)
 	}
 	return nil
 }
@@ -226,52 +228,52 @@ func (r NotifyRule) validate(from string) error {
 	}
 	for i, o := range r.On {
 		if !slices.Contains(outcomes, o) || slices.Contains(r.On[:i], o) {
-			return fmt.Errorf("invalid --on value %.32q: use good, fixed, failed, stuck or alarm, each at most once: %w", o, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "invalid --on value %.32q: use good, fixed, failed, stuck or alarm, each at most once", o)
 		}
 	}
 	switch {
 	case len(r.On) == 0:
-		return fmt.Errorf("no events are selected: set --on to one or more of good, fixed, failed, stuck and alarm: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "no events are selected: set --on to one or more of good, fixed, failed, stuck and alarm")
 	case len(r.To) == 0 || len(r.To) > MaxNotifyTargets || slices.Contains(r.To, ""):
-		return fmt.Errorf("found %d targets, expected 1 to %d non-empty targets: %w", len(r.To), MaxNotifyTargets, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "found %d targets, expected 1 to %d non-empty targets", len(r.To), MaxNotifyTargets)
 	case !r.Mails() && len(r.To) > 1:
-		return fmt.Errorf("found %d targets, but a webhook, github or gitlab target needs a rule of its own: %w", len(r.To), ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "found %d targets, but a webhook, github or gitlab target needs a rule of its own", len(r.To))
 	case r.Mails() && from == "":
-		return fmt.Errorf("sending email requires a sender address: run `symkeep cluster mail set --from ADDRESS`: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "sending email requires a sender address: run `symkeep cluster mail set --from ADDRESS`")
 	case len(r.Domains) > 0 && !r.Mails() || len(r.Domains) > MaxNotifyTargets || slices.Contains(r.Domains, ""):
-		return fmt.Errorf("found %d domains; only email rules can have domains, and at most %d non-empty ones: %w", len(r.Domains), MaxNotifyTargets, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "found %d domains; only email rules can have domains, and at most %d non-empty ones", len(r.Domains), MaxNotifyTargets)
 	case r.Mails() && r.Secret != "":
-		return fmt.Errorf("a secret only applies to webhook, github and gitlab targets, not to email: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "a secret only applies to webhook, github and gitlab targets, not to email")
 	case r.SetsStatus() && (r.Secret == "" || r.API == "" || len(r.Repos) == 0 || len(r.Repos) > MaxNotifyTargets || slices.Contains(r.Repos, "")):
-		return fmt.Errorf("a commit status requires a secret name, an API URL, and 1 to %d repositories: %w", MaxNotifyTargets, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "a commit status requires a secret name, an API URL, and 1 to %d repositories", MaxNotifyTargets)
 	case !r.SetsStatus() && (r.API != "" || len(r.Repos) > 0):
-		return fmt.Errorf("an API URL and repositories only apply to github and gitlab targets: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "an API URL and repositories only apply to github and gitlab targets")
 	case r.Format != "" && r.Webhook() == "":
-		return fmt.Errorf("format %.32q: a format only applies to webhooks: %w", r.Format, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "format %.32q: a format only applies to webhooks", r.Format)
 	case r.Format != "" && r.Format != FormatText && r.Format != FormatTeams:
-		return fmt.Errorf("format %.32q: expected full, text or teams: %w", r.Format, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "format %.32q: expected full, text or teams", r.Format)
 	case r.WantsAlarms() && r.SetsStatus():
-		return fmt.Errorf("alarms cannot be sent as a commit status: use --webhook or --to: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "alarms cannot be sent as a commit status: use --webhook or --to")
 	case r.WantsAlarms() && len(r.Addresses()) == 0:
-		return fmt.Errorf("an alarm has no author or pusher: add an email address: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "an alarm has no author or pusher: add an email address")
 	case r.Product != "" && len(r.Products) > 0, r.Branch != "" && len(r.Branches) > 0:
-		return fmt.Errorf("set either product or products, and either branch or branches: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "set either product or products, and either branch or branches")
 	case slices.Contains(r.Products, ""), slices.Contains(r.Branches, ""):
-		return fmt.Errorf("a list of products or branches contains an empty name: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "a list of products or branches contains an empty name")
 	case r.OnlyAlarms() && (r.Product+r.Branch != "" || r.HasLists()):
-		return fmt.Errorf("alarms apply to the whole cluster: remove --product and --branch: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "alarms apply to the whole cluster: remove --product and --branch")
 	}
 	return nil
 }
 
 func checkIgnoredModules(patterns []string) error {
 	if len(patterns) > MaxIgnoredModules {
-		return fmt.Errorf("too many ignore patterns (%d); the limit is %d: %w", len(patterns), MaxIgnoredModules, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "too many ignore patterns (%d); the limit is %d", len(patterns), MaxIgnoredModules)
 	}
 	size := 0
 	for i, p := range patterns {
 		if p == "" || slices.Contains(patterns[:i], p) {
-			return fmt.Errorf("ignore pattern %.64q: expected a name such as driver*.dll, without duplicates: %w", p, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "ignore pattern %.64q: expected a name such as driver*.dll, without duplicates", p)
 		}
 		if err := CheckText("ignore pattern", p, maxPattern); err != nil {
 			return err
@@ -279,7 +281,7 @@ func checkIgnoredModules(patterns []string) error {
 		size += len(p)
 	}
 	if size > maxListText {
-		return fmt.Errorf("the ignore patterns take up %d bytes; the limit is %d: %w", size, maxListText, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "the ignore patterns take up %d bytes; the limit is %d", size, maxListText)
 	}
 	return nil
 }

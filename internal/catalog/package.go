@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -22,12 +23,6 @@ var (
 	ErrStaleToken  = errors.New("stale claim token")   // another validator holds the package
 	ErrFull        = errors.New("disk space reserve reached")
 )
-
-// Text is the text of an error in which nothing is said twice in a row: errors that wrap a
-// sentinel are wrapped with it again where somebody else branches on it.
-func Text(err error) string {
-	return strings.Join(slices.Compact(strings.Split(err.Error(), ": ")), ": ")
-}
 
 // A PackageID identifies a package. It has 26 characters of Crockford base 32 in
 // upper case, and sorts by the time it was made.
@@ -61,7 +56,7 @@ func NewPackageID(now time.Time) PackageID {
 func ParsePackageID(s string) (PackageID, error) {
 	id := strings.ToUpper(s)
 	if len(id) != 26 || strings.Trim(id, PackageIDChars) != "" {
-		return "", fmt.Errorf("package ID %.64q: expected 26 letters and digits (Crockford base 32): %w", s, ErrInvalid)
+		return "", errmsg.Errorf(ErrInvalid, "package ID %.64q: expected 26 letters and digits (Crockford base 32)", s)
 	}
 	return PackageID(id), nil
 }
@@ -109,7 +104,7 @@ func ParseState(s string) (State, error) {
 	if slices.Contains(States, State(s)) {
 		return State(s), nil
 	}
-	return "", fmt.Errorf("unknown package state %.64q: expected open, committed, good, failed, stuck, trashed (deleted), purged or expired: %w", s, ErrInvalid)
+	return "", errmsg.Errorf(ErrInvalid, "unknown package state %.64q: expected open, committed, good, failed, stuck, trashed (deleted), purged or expired", s)
 }
 
 // PackageLease is how long an open package lives, in cluster time, after the last request of its agent.
@@ -298,9 +293,9 @@ func CheckText(what, s string, limit int) error {
 	bad := func(r rune) bool { return (r < 0x20 && r != '\n' && r != '\t') || r == 0x7f }
 	switch {
 	case len(s) > limit:
-		return fmt.Errorf("%s: too long (%d bytes); the limit is %d: %w", what, len(s), limit, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "%s: too long (%d bytes); the limit is %d", what, len(s), limit)
 	case !utf8.ValidString(s) || strings.ContainsFunc(s, bad):
-		return fmt.Errorf("%s %.80q: not plain UTF-8 text: %w", what, s, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "%s %.80q: not plain UTF-8 text", what, s)
 	}
 	return nil
 }

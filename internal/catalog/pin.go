@@ -1,9 +1,10 @@
 package catalog
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
 )
 
 // VersionTags is the pattern of the tags that pinned by default below feature level 20.
@@ -61,7 +62,7 @@ func (s Settings) PinOf(p Package) string {
 // CheckUnpinned returns an error that wraps ErrConflict if a package is pinned.
 func CheckUnpinned(id PackageID, pin string) error {
 	if pin != "" {
-		return fmt.Errorf("package %s: %s: unpin it first with symkeep package unpin: %w", id, pin, ErrConflict)
+		return errmsg.Errorf(ErrConflict, "package %s: %s: unpin it first with symkeep package unpin", id, pin)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"symkeep/internal/errmsg"
 )
 
 // This file translates between the list that users pass as --pin-tags, and Settings.PinTags and Settings.ExcludedTags.
@@ -71,7 +73,7 @@ func (s Settings) InvalidPinTags() []string {
 func CheckTagPattern(entry string) error {
 	pattern := strings.TrimPrefix(strings.TrimSpace(entry), exclusionMark)
 	if fault := tagFault(pattern); fault != "" {
-		return fmt.Errorf("tag pattern %.80q matches nothing, because a Git tag cannot %s; the only wildcard is *: %w", entry, fault, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "tag pattern %.80q matches nothing, because a Git tag cannot %s; the only wildcard is *", entry, fault)
 	}
 	return nil
 }

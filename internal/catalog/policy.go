@@ -1,9 +1,10 @@
 package catalog
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
 )
 
 // A Policy gives findings another weight than the table of codes does. A code is in
@@ -56,7 +57,7 @@ func (p Policy) Validate() error {
 	}
 	for _, code := range p.Allow {
 		if p.denies(code) {
-			return fmt.Errorf("policy: code %s cannot be both allowed and denied: %w", code, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "policy: code %s cannot be both allowed and denied", code)
 		}
 	}
 	return nil
@@ -64,11 +65,11 @@ func (p Policy) Validate() error {
 
 func checkCodes(what string, codes []string) error {
 	if len(codes) > MaxPolicyCodes {
-		return fmt.Errorf("policy: %d codes to %s, but the limit is %d: %w", len(codes), what, MaxPolicyCodes, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "policy: %d codes to %s, but the limit is %d", len(codes), what, MaxPolicyCodes)
 	}
 	for i, code := range codes {
 		if !plainCode(code) || i > 0 && codes[i-1] >= code {
-			return fmt.Errorf("policy: code %.80q in the %s list: expected codes such as PDB-FASTLINK, sorted and without duplicates: %w", code, what, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "policy: code %.80q in the %s list: expected codes such as PDB-FASTLINK, sorted and without duplicates", code, what)
 		}
 	}
 	return nil

@@ -2,10 +2,10 @@ package catalog
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -78,7 +78,7 @@ func (u Upstream) Complete() (Upstream, error) {
 	}
 	if u.URL == "" && upstreamNameForm().MatchString(u.Name) {
 		if preset.Name == "" {
-			return u, fmt.Errorf("upstream %s: specify a URL, or use one of the presets (%s): %w", u.Name, PresetNames(), ErrInvalid)
+			return u, errmsg.Errorf(ErrInvalid, "upstream %s: specify a URL, or use one of the presets (%s)", u.Name, PresetNames())
 		}
 		if len(u.Kinds) == 0 && cmp.Or(u.Protocol, preset.Protocol) == preset.Protocol {
 			u.Kinds = preset.Kinds
@@ -93,7 +93,7 @@ func (u Upstream) Complete() (Upstream, error) {
 		u.URL = strings.TrimSuffix(u.URL, "/buildid") // other programs want it in the URL
 	}
 	if u.Own && u.IsPreset() {
-		return u, fmt.Errorf("upstream %s: --own would send your private file names to a public server; use --only to allow specific names instead: %w", u.Name, ErrInvalid)
+		return u, errmsg.Errorf(ErrInvalid, "upstream %s: --own would send your private file names to a public server; use --only to allow specific names instead", u.Name)
 	}
 	return u, u.Validate()
 }
@@ -108,10 +108,10 @@ var (
 func checkSupported(address string) error {
 	switch {
 	case folderForm().MatchString(address):
-		return fmt.Errorf("an upstream needs an HTTP URL; to copy the files from a file share or directory, use `symkeep import --follow DIR`: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "an upstream needs an HTTP URL; to copy the files from a file share or directory, use `symkeep import --follow DIR`")
 	case bucketForm().MatchString(address):
-		return fmt.Errorf("signed requests are not supported, so use the HTTP URL of a public bucket, without a query string; for a private bucket, "+
-			"mount it and run `symkeep import --follow DIR`: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "signed requests are not supported, so use the HTTP URL of a public bucket, without a query string; for a private bucket, "+
+			"mount it and run `symkeep import --follow DIR`")
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
 package catalog
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -23,7 +23,7 @@ func ParsePublicNames(names []string) (PublicNames, error) {
 	var stems PublicNames
 	for _, name := range trimAll(names) {
 		if symid.CheckName(name) != nil || strings.ContainsAny(name, `*?"`) {
-			return nil, fmt.Errorf("public name %.64q: expected a file name such as vendor.dll, without wildcards or directories: %w", name, ErrInvalid)
+			return nil, errmsg.Errorf(ErrInvalid, "public name %.64q: expected a file name such as vendor.dll, without wildcards or directories", name)
 		}
 		stems = append(stems, PublicStem(name))
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 // A RetentionRule says how long packages are kept. The first rule that applies to a package decides: the package is deleted
@@ -89,13 +91,13 @@ func (r RetentionRule) Hides(later RetentionRule) bool {
 func (r RetentionRule) Validate() error {
 	switch {
 	case !r.Forever && r.Last == 0 && r.Days == 0 && r.Used == 0:
-		return fmt.Errorf("retention rule %q keeps nothing; add last=N, days=N, used=N or forever: %w", r, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "retention rule %q keeps nothing; add last=N, days=N, used=N or forever", r)
 	case r.Forever && r.Last+r.Days+r.Used > 0:
-		return fmt.Errorf("retention rule %q: forever cannot be combined with a limit: %w", r, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "retention rule %q: forever cannot be combined with a limit", r)
 	case r.Last < 0 || r.Last > maxRetentionLast || min(r.Days, r.Used) < 0 || max(r.Days, r.Used) > MaxRetentionDays:
-		return fmt.Errorf("retention rule %q: expected at most %d builds and %d days: %w", r, maxRetentionLast, MaxRetentionDays, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "retention rule %q: expected at most %d builds and %d days", r, maxRetentionLast, MaxRetentionDays)
 	case r.Imported != "" && r.Imported != OnlyImported && r.Imported != NotImported:
-		return fmt.Errorf("retention rule %q: use imported=yes or imported=no: %w", r, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "retention rule %q: use imported=yes or imported=no", r)
 	}
 	return cmp.Or(
 		CheckText("product in a retention rule", r.Product, maxPattern),
@@ -108,7 +110,7 @@ func (r RetentionRule) Validate() error {
 // checkRetention reports what is wrong with the rules and the tags of pinned packages.
 func checkRetention(rules []RetentionRule, tags []string) error {
 	if len(rules) > MaxRetentionRules || len(tags) > MaxRetentionRules {
-		return fmt.Errorf("found %d retention rules and %d tags; the limit is %d of each: %w", len(rules), len(tags), MaxRetentionRules, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "found %d retention rules and %d tags; the limit is %d of each", len(rules), len(tags), MaxRetentionRules)
 	}
 	for _, r := range rules {
 		if err := r.Validate(); err != nil {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"symkeep/internal/errmsg"
 )
 
 // maxRuleText bounds the text of a retention rule, in bytes.
@@ -17,14 +19,14 @@ const maxRuleText = 8 << 10
 // RetentionRule.String writes. Errors wrap ErrInvalid.
 func ParseRetentionRules(text string) ([]RetentionRule, error) {
 	if len(text) > maxRuleText {
-		return nil, fmt.Errorf("retention rule %.40q: too long (%d bytes); the limit is %d: %w", text, len(text), maxRuleText, ErrInvalid)
+		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.40q: too long (%d bytes); the limit is %d", text, len(text), maxRuleText)
 	}
 	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}, versions: []string{""}}
 	if err := p.parse(); err != nil {
-		return nil, fmt.Errorf("retention rule %.80q: %w: %w", text, err, ErrInvalid)
+		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.80q: %w", text, err)
 	}
 	if n := len(p.products) * len(p.branches) * len(p.versions); n > MaxRetentionRules {
-		return nil, fmt.Errorf("retention rule %.80q: its lists expand to %d rules; the limit is %d: %w", text, n, MaxRetentionRules, ErrInvalid)
+		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.80q: its lists expand to %d rules; the limit is %d", text, n, MaxRetentionRules)
 	}
 	var rules []RetentionRule
 	for _, p.rule.Product = range p.products {

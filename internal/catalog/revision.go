@@ -1,8 +1,9 @@
 package catalog
 
 import (
-	"fmt"
 	"strings"
+
+	"symkeep/internal/errmsg"
 )
 
 // A Section is a group of settings that are read and replaced together.
@@ -42,4 +43,4 @@ func (r Revision) Section() Section {
 }
 
 // ErrOutdated is the error of a change that is based on another revision than the current one. It wraps ErrConflict.
-var ErrOutdated = fmt.Errorf("review the current settings, and try again: %w", ErrConflict)
+var ErrOutdated = errmsg.Errorf(ErrConflict, "review the current settings, and try again")

@@ -1,8 +1,9 @@
 package catalog
 
 import (
-	"fmt"
 	"iter"
+
+	"symkeep/internal/errmsg"
 )
 
 // MaxOtherTagBytes bounds the size of CommitTags.OtherTags in a stored package.
@@ -56,17 +57,17 @@ func tagBytes(tag string) int { return len(tag) + 3 }
 // CheckOtherTags returns an error that wraps ErrInvalid unless a package with a tag label can store further tags.
 func CheckOtherTags(label string, others []string) error {
 	if label == "" && len(others) > 0 {
-		return fmt.Errorf("other tags require a tag label: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "other tags require a tag label")
 	}
 	size := 0
 	for _, tag := range others {
 		if !IsStorableTag(tag) {
-			return fmt.Errorf("tag %.80q: expected plain text of 1 to %d bytes: %w", tag, MaxText, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "tag %.80q: expected plain text of 1 to %d bytes", tag, MaxText)
 		}
 		size += tagBytes(tag)
 	}
 	if size > MaxOtherTagBytes {
-		return fmt.Errorf("other tags: too long (%d bytes); the limit is %d: %w", size, MaxOtherTagBytes, ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "other tags: too long (%d bytes); the limit is %d", size, MaxOtherTagBytes)
 	}
 	return nil
 }

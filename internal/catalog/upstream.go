@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 )
@@ -238,11 +239,11 @@ var (
 // secret, because a user may have written a password there.
 func (u Upstream) Validate() error {
 	if !upstreamNameForm().MatchString(u.Name) {
-		return fmt.Errorf("upstream name: use up to 64 lowercase letters, digits, dots, dashes and underscores, such as vendor-sdk: %w", ErrInvalid)
+		return errmsg.Errorf(ErrInvalid, "upstream name: use up to 64 lowercase letters, digits, dots, dashes and underscores, such as vendor-sdk")
 	}
 	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns, u.checkHosts} {
 		if err := check(); err != nil {
-			return fmt.Errorf("upstream %s: %w: %w", u.Name, err, ErrInvalid)
+			return errmsg.Errorf(ErrInvalid, "upstream %s: %w", u.Name, err)
 		}
 	}
 	return nil

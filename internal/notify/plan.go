@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A delivery is the part of a notice that is sent on one channel.
@@ -99,7 +100,7 @@ func (w *Worker) plan(ctx context.Context, n catalog.Notice) (job, error) {
 func planAlarm(n catalog.Notice, s catalog.Settings) (job, error) {
 	j := job{notice: n, settings: s}
 	if len(alarmsOf(n)) == 0 {
-		return j, fmt.Errorf("notice %d: the alarm is missing: %w", n.Seq, catalog.ErrNotFound)
+		return j, errmsg.Errorf(catalog.ErrNotFound, "notice %d: the alarm is missing", n.Seq)
 	}
 	s = s.ReceiversOf(n)
 	var to []recipient

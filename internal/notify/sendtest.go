@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // testTimeout is shorter than the time that the CLI and the web interface wait for the results.
@@ -48,7 +49,7 @@ func (w *Worker) SendTest(ctx context.Context, node, rule string, p *catalog.Pac
 		}
 	}
 	if rule != "" && len(tests) == 0 {
-		return nil, fmt.Errorf("notification rule %q: no such rule: `symkeep notify rules` lists all rules: %w", rule, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "notification rule %q: no such rule: `symkeep notify rules` lists all rules", rule)
 	}
 	return runTests(ctx, tests), nil
 }
@@ -117,7 +118,7 @@ func (w *Worker) testJob(node string, p *catalog.Package) (job, error) {
 	case p.State == catalog.StateStuck || p.Previous == catalog.StateStuck:
 		n.Kind, n.At = catalog.NoticeStuck, now
 	case p.VerdictIndex == 0:
-		return job{}, fmt.Errorf("package %s is %s and has no verdict: set --package to a validated package: %w", p.ID, p.State, catalog.ErrConflict)
+		return job{}, errmsg.Errorf(catalog.ErrConflict, "package %s is %s and has no verdict: set --package to a validated package", p.ID, p.State)
 	}
 	j, err := w.describe(n)
 	j.test = test

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -44,7 +45,7 @@ func (c *Client) Have(ctx context.Context, addr string, digests []catalog.Digest
 		return nil, err
 	}
 	if len(out.Have) != len(digests) {
-		return nil, fmt.Errorf("peer %s: received %d results for %d digests: %w", addr, len(out.Have), len(digests), catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "peer %s: received %d results for %d digests", addr, len(out.Have), len(digests))
 	}
 	return out.Have, nil
 }
@@ -73,7 +74,7 @@ func (c *Client) download(ctx context.Context, addr, path string, offset, n int6
 	var first, last int64
 	if _, err := fmt.Sscanf(resp.Header.Get("Content-Range"), "bytes %d-%d/%d", &first, &last, &total); err != nil || first != offset {
 		resp.Body.Close()
-		return nil, 0, fmt.Errorf("peer %s: content range %q, expected offset %d: %w", addr, resp.Header.Get("Content-Range"), offset, catalog.ErrUnavailable)
+		return nil, 0, errmsg.Errorf(catalog.ErrUnavailable, "peer %s: content range %q, expected offset %d", addr, resp.Header.Get("Content-Range"), offset)
 	}
 	return resp.Body, total, nil
 }

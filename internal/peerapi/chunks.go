@@ -2,11 +2,11 @@ package peerapi
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // chunksPerRequest keeps a ChunksRequest below the size limit of a JSON body.
@@ -31,7 +31,7 @@ func (c *Client) ExpectChunks(ctx context.Context, addr string, r ChunksRequest)
 			return nil, err
 		}
 		if len(out.Have) != len(part) {
-			return nil, fmt.Errorf("peer %s: received %d results for %d chunks: %w", addr, len(out.Have), len(part), catalog.ErrUnavailable)
+			return nil, errmsg.Errorf(catalog.ErrUnavailable, "peer %s: received %d results for %d chunks", addr, len(out.Have), len(part))
 		}
 		have = append(have, out.Have...)
 	}

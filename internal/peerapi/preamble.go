@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Kind is the protocol that a peer connection carries.
@@ -55,7 +56,7 @@ func preamble(kind Kind, cluster catalog.ClusterID) ([]byte, error) {
 func clusterBytes(cluster catalog.ClusterID) ([]byte, error) {
 	id, err := hex.DecodeString(strings.ReplaceAll(string(cluster), "-", ""))
 	if err != nil || len(id) != 16 {
-		return nil, fmt.Errorf("cluster ID %.64q: not a UUID: %w", cluster, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "cluster ID %.64q: not a UUID", cluster)
 	}
 	return id, nil
 }

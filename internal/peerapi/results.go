@@ -2,9 +2,9 @@ package peerapi
 
 import (
 	"context"
-	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // MaxResults limits the number of files in a ResultsRequest, so that the response stays below the size limit for JSON bodies.
@@ -30,7 +30,7 @@ type ResultsResponse struct {
 func (c *Client) Results(ctx context.Context, addr string, files []CheckedFile) ([][]byte, error) {
 	out, err := post[ResultsResponse](ctx, c.at(addr), "/peer/v1/results", ResultsRequest{files})
 	if err == nil && len(out.Entries) != len(files) {
-		return nil, fmt.Errorf("peer %s: received %d results for %d files: %w", addr, len(out.Entries), len(files), catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "peer %s: received %d results for %d files", addr, len(out.Entries), len(files))
 	}
 	return out.Entries, err
 }

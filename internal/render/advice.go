@@ -47,7 +47,6 @@ var (
 	AdviceUnpinDelete  = newAdvice("run `symkeep package unpin %s` and then `symkeep package delete %s` with the pusher role",
 		"click Unpin and then Delete on the package's page, which needs the pusher role")
 	AdviceDelete       = newAdvice("run `symkeep package delete %s` with the pusher role", "click Delete on the package's page, which needs the pusher role")
-	adviceUnpinFirst   = newAdvice("to remove it anyway, first run `symkeep package unpin %s`", "to remove it anyway, first click Unpin on its page")
 	AdviceUnpinRelease = newAdvice("the whole version, run `symkeep package unpin %s`", "the whole version, click Unpin at the top of this page")
 	AdviceDiscard      = newAdvice("run `symkeep package discard %s`", "click Discard on the package's page")
 	AdviceIgnore       = newAdvice("use `--ignore %s`", "enter `${1}` in the Ignore field below")
@@ -97,9 +96,8 @@ func (a Advice) Text(args ...string) string {
 	return text
 }
 
-// ForPage returns a message with the page form of each Advice in it, and without the words that name the kind of an error.
+// ForPage returns a message with the page form of each Advice in it.
 func ForPage(message string) string {
-	message = ErrorText(message)
 	lower := strings.ToLower(message)
 	for _, a := range allAdvice {
 		if strings.Contains(lower, a.keyword) {

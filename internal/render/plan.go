@@ -7,6 +7,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // plannedLines is the number of packages that a plan lists.
@@ -118,7 +120,7 @@ func overriddenLine(change api.Change, p api.Protection) string {
 
 // ProtectedError returns the refusal to remove a protected package. It wraps catalog.ErrConflict.
 func ProtectedError(id catalog.PackageID, reason string) error {
-	return fmt.Errorf("package %s is protected (%s); %s: %w", id, reason, adviceUnpinFirst.Text(string(id)), catalog.ErrConflict)
+	return errmsg.New(catalog.ErrConflict, remedy.UnpinFirst.With(string(id)), "package %s is protected (%s)", id, reason)
 }
 
 // PinnedReleases names the releases that lose files with a package.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // codeMore counts findings that are not listed. It is no check, and no policy.
@@ -63,7 +64,7 @@ func CheckPolicy(p catalog.Policy) error {
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("policy: %s: %w", strings.ReplaceAll(err.Error(), "\n", "; "), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "policy: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return p.Validate()
 }

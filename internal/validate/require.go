@@ -1,11 +1,11 @@
 package validate
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Values of --require.
@@ -28,7 +28,7 @@ func Require(p catalog.Policy, what []string) (catalog.Policy, error) {
 		case Stripped:
 			deny = append(deny, CodePrivate)
 		default:
-			return p, fmt.Errorf("require %.80q: expected %s or %s: %w", w, Lines, Stripped, catalog.ErrInvalid)
+			return p, errmsg.Errorf(catalog.ErrInvalid, "require %.80q: expected %s or %s", w, Lines, Stripped)
 		}
 	}
 	return ParsePolicy(p.Allow, deny)

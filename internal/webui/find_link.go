@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 )
 
 // A fileLink contains the keys and the frames of an uploaded file, but no answers. It is part of the address of the result.
@@ -223,7 +224,7 @@ func parseLink(text string) (l fileLink, err error) {
 	return l, nil
 }
 
-var errLink = fmt.Errorf("this link is truncated or corrupt, so upload the file again: %w", catalog.ErrInvalid)
+var errLink = errmsg.Errorf(catalog.ErrInvalid, "this link is truncated or corrupt, so upload the file again")
 
 // add adds the fact in a line, and reports whether the line is valid at this position.
 func (l *fileLink) add(kind, text string) bool {

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"html/template"
@@ -12,7 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
-	"symkeep/internal/render"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -263,17 +264,16 @@ func isForVisitor(err error) bool {
 	return status != http.StatusUnauthorized && status != http.StatusInternalServerError
 }
 
-// message returns the text of an error without the name of the node, and without the words for its kind at the end.
+// message returns the text of an error and the page form of its remedy, without the name of the node.
 func message(err error) string {
-	var e *api.Error
-	if !errors.As(err, &e) {
-		return render.ErrorText(err.Error())
+	text := err.Error()
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		text = cmp.Or(e.Text, e.Message)
 	}
-	text := e.Message
-	if kind := e.Unwrap(); kind != nil {
-		text = strings.TrimSuffix(text, ": "+kind.Error())
+	if r := errmsg.RemedyOf(err); !r.IsZero() {
+		return text + "; " + r.Page()
 	}
-	return render.ErrorText(text)
+	return text
 }
 
 // badInput returns the error about a wrong value in a form.

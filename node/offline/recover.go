@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/node/internal/datadir"
@@ -85,7 +86,7 @@ type survivor struct {
 func inUse(dir string, err error) error {
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return fmt.Errorf("data directory %s is in use: stop its node first: %v: %w", dir, err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s is in use: stop its node first: %v", dir, err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run this command as root, or as the user who owns %s", err, dir)
 	}
@@ -95,8 +96,8 @@ func inUse(dir string, err error) error {
 // makePlan chooses the state from which the cluster continues, and describes it.
 func (s *survivor) makePlan() (err error) {
 	if s.fsm != nil && s.fsm.ClusterID() != "" && s.fsm.ClusterID() != s.plan.ClusterID {
-		return fmt.Errorf("data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file: %w",
-			s.dir, s.plan.ClusterID, s.fsm.ClusterID(), catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file",
+			s.dir, s.plan.ClusterID, s.fsm.ClusterID())
 	}
 	if s.resumeAt, err = s.readResumeAt(); err != nil {
 		return err
@@ -106,8 +107,8 @@ func (s *survivor) makePlan() (err error) {
 	}
 	tl, found := s.bestTimeline()
 	if !found {
-		return fmt.Errorf("data directory %s has no usable catalog, and its Raft log and snapshot cannot rebuild one: recover another surviving node; if there is none, %s: %w",
-			s.dir, s.backupAdvice(), catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "data directory %s has no usable catalog, and its Raft log and snapshot cannot rebuild one: recover another surviving node; if there is none, %s",
+			s.dir, s.backupAdvice())
 	}
 	s.timeline = tl
 	s.plan.Applied, s.plan.Snapshot = s.applied(), s.snapshotIndex()
@@ -137,7 +138,7 @@ func (s *survivor) readResumeAt() (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %.40q is not a valid log index: remove the file: %w", path, b, catalog.ErrInvalid)
+		return 0, errmsg.Errorf(catalog.ErrInvalid, "%s: %.40q is not a valid log index: remove the file", path, b)
 	}
 	return n, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/source"
 	"symkeep/internal/store/lineage"
@@ -160,7 +161,7 @@ func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 		return nil, err
 	}
 	if lockfile.Taken(lockfile.Lock(dir)) { // other errors mean that the file system cannot lock a directory
-		return nil, errors.Join(fmt.Errorf("another restore into this directory is running: wait for it to finish: %w", catalog.ErrConflict), dir.Close())
+		return nil, errors.Join(errmsg.Errorf(catalog.ErrConflict, "another restore into this directory is running: wait for it to finish"), dir.Close())
 	}
 	if err := r.prepareDir(mark); err != nil {
 		return nil, errors.Join(err, lockfile.Close(dir))
@@ -181,14 +182,14 @@ func (r *restore) prepareDir(mark string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		for _, e := range entries {
 			if e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), datadir.RestoringFile+".") {
-				return fmt.Errorf("the directory is not empty (it contains %s): use an empty directory: %w", e.Name(), catalog.ErrConflict)
+				return errmsg.Errorf(catalog.ErrConflict, "the directory is not empty (it contains %s): use an empty directory", e.Name())
 			}
 		}
 		return durable.WriteFile(dir, datadir.RestoringFile, []byte(mark))
 	case err != nil:
 		return err
 	case strings.TrimSpace(string(old)) != mark:
-		return fmt.Errorf("the directory contains an interrupted restore of another backup file: empty the directory: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "the directory contains an interrupted restore of another backup file: empty the directory")
 	}
 	for _, name := range []string{"fsm.db", "fsm.db.new", "raft", "local.db", "cluster-id", "node-id", "tmp", datadir.AlarmFile, oldDownload} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
@@ -51,9 +52,9 @@ func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 // checkBlobDirs returns an error if the request names directories, but no blob was found at all. They are probably the wrong ones.
 func (r *restore) checkBlobDirs() error {
 	if b := r.result.Blobs; len(r.cfg.Blobs) > 0 && b.Wanted > 0 && b.Missing+b.Damaged == b.Wanted {
-		return fmt.Errorf("%s: no usable copy of the %d blobs that the catalog needs was found (%d corrupt copies): restore again with the "+
-			"directory that contains the blobs, or omit the directory to restore only the catalog: %w",
-			strings.Join(r.cfg.Blobs, ", "), b.Wanted, b.Damaged, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "%s: no usable copy of the %d blobs that the catalog needs was found (%d corrupt copies): restore again with the "+
+			"directory that contains the blobs, or omit the directory to restore only the catalog",
+			strings.Join(r.cfg.Blobs, ", "), b.Wanted, b.Damaged)
 	}
 	return nil
 }

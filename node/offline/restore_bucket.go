@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/source"
@@ -34,7 +35,7 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	defer r.bucket.Close()
 	switch err := r.readHistory(ctx); {
 	case errors.Is(err, bucket.ErrNoBackup):
-		return fmt.Errorf("%v; to use a file from `symkeep backup save`, pass that file: %w", err, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "%v; to use a file from `symkeep backup save`, pass that file", err)
 	case err != nil:
 		return err
 	}
@@ -70,9 +71,9 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	case len(r.result.Skipped) > 0:
 		return fmt.Errorf("every backup in %s is corrupt or deleted: recover an earlier version of these objects, or use another backup; the newest is %s", u, r.result.Skipped[0])
 	case r.history.oldest != "":
-		return fmt.Errorf("%s contains no backup from before %s; the oldest is %s: %w", u, r.cfg.Before.UTC().Format(time.RFC3339), r.history.oldest, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "%s contains no backup from before %s; the oldest is %s", u, r.cfg.Before.UTC().Format(time.RFC3339), r.history.oldest)
 	}
-	return fmt.Errorf("%s contains no backup under %s: use the same URL and prefix that you passed to `symkeep bucket set`: %w", u, catalog.CatalogPrefix, catalog.ErrNotFound)
+	return errmsg.Errorf(catalog.ErrNotFound, "%s contains no backup under %s: use the same URL and prefix that you passed to `symkeep bucket set`", u, catalog.CatalogPrefix)
 }
 
 // openBucket sets r.bucket. The caller closes it.
@@ -96,7 +97,7 @@ func (r *restore) findRestInBucket(ctx context.Context, fsm *raftfsm.FSM) error 
 		err = r.adoptBucket(ctx, fsm)
 	}
 	if err != nil {
-		r.bucket, r.result.BucketError = nil, catalog.Text(err)
+		r.bucket, r.result.BucketError = nil, errmsg.Line(err)
 		return ctx.Err()
 	}
 	r.result.Proven = fsm.Bucket().Proven

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
 	"symkeep/raftfsm/schema"
@@ -31,7 +31,7 @@ func (r *restore) finish(ctx context.Context, unpackErr error) (err error) {
 	if !errors.Is(unpackErr, schema.ErrDamaged) {
 		return unpackErr
 	}
-	r.result.Corrupt = catalog.Text(unpackErr)
+	r.result.Corrupt = errmsg.Line(unpackErr)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil || errors.Is(err, schema.ErrDamaged) { // bbolt panics on a corrupt page

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/localpath"
@@ -29,7 +29,7 @@ func (r *restore) continues(other backup.Info) bool {
 func (r *restore) noteUnreadable(name string, why error) {
 	later := &r.result.Later
 	if len(later.Unreadable) < maxSkipped {
-		later.Unreadable = append(later.Unreadable, name+": "+catalog.Text(why))
+		later.Unreadable = append(later.Unreadable, name+": "+errmsg.Line(why))
 	}
 }
 

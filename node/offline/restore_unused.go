@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/node/internal/datadir"
 )
@@ -23,7 +24,7 @@ func PrepareUnused(dataDir string) error {
 		return err
 	}
 	if cluster != "" {
-		return fmt.Errorf("data directory %s already belongs to cluster %s: %w", dataDir, cluster, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "data directory %s already belongs to cluster %s", dataDir, cluster)
 	}
 	return durable.WriteFile(dataDir, datadir.RestoringFile, []byte(bucketMark))
 }

@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
@@ -212,7 +213,7 @@ func (k *keeper) from(ctx context.Context, c *api.Client, b backupfile.Blob) (si
 	defer body.Close()
 	return size, writeWhole(k.path(d), func(f *os.File) error {
 		if n, err := io.Copy(f, api.Download{Body: dog.Reader(body, stallTime, nil)}); err != nil || n != size {
-			return errors.Join(err, fmt.Errorf("blob %s: received only %d of %d bytes: %w", d, n, size, catalog.ErrUnavailable))
+			return errors.Join(err, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: received only %d of %d bytes", d, n, size))
 		}
 		_, err := blobstore.VerifyFile(ctx, f, d)
 		return err

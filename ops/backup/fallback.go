@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/store/bucket/source"
@@ -53,7 +54,7 @@ func (f *fallback) failure() string {
 	if f == nil || f.failed.Load() == nil {
 		return ""
 	}
-	return catalog.Text(*f.failed.Load())
+	return errmsg.Line(*f.failed.Load())
 }
 
 func (f *fallback) close() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/sleep"
@@ -93,7 +94,7 @@ const stallTime = 30 * time.Second
 // stallAsUnavailable makes the error of a stall wrap catalog.ErrUnavailable, so that the caller tries the next server.
 func stallAsUnavailable(err error) error {
 	if errors.Is(err, watchdog.ErrStalled) {
-		return fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%w", err)
 	}
 	return err
 }

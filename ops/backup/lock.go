@@ -3,12 +3,12 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/internal/sys/sleep"
 )
@@ -41,7 +41,7 @@ func lockBlobs(ctx context.Context, dir string, to purpose) (unlock func(), err 
 		case err == nil, !lockfile.Taken(err) && to == forSave: // a save also works on a file system without locks
 			return func() { _ = lockfile.Close(f) }, nil
 		case to == forPrune:
-			return nil, errors.Join(fmt.Errorf("%s cannot be locked, perhaps because a backup is being saved there: try again later: %v: %w", dir, err, catalog.ErrUnavailable), f.Close())
+			return nil, errors.Join(errmsg.Errorf(catalog.ErrUnavailable, "%s cannot be locked, perhaps because a backup is being saved there: try again later: %v", dir, err), f.Close())
 		}
 		if !sleep.For(ctx, time.Second) {
 			return nil, errors.Join(ctx.Err(), f.Close())

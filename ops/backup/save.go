@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/watchdog"
@@ -217,7 +218,7 @@ func saveFrom(ctx context.Context, c *api.Client, to destination) (next savedFil
 			err = fmt.Errorf("%w: %s", err, raftfsm.AdviceOnMiscount)
 		}
 		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // truncated or corrupt: another server may do better
-			err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
+			err = errmsg.Errorf(catalog.ErrUnavailable, "%w", err)
 		}
 		if err != nil {
 			return err

@@ -2,13 +2,13 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/ops"
 )
 
@@ -141,7 +141,7 @@ func urlRemove(env ops.Env) *cobra.Command {
 func (r *remote) setURL(ctx context.Context, env ops.Env, url string) error {
 	m, err := ops.Send(ctx, &r.Servers, (*api.Client).SetMail, api.MailRequest{URL: &url})
 	if err == nil && m.URL != url {
-		err = fmt.Errorf("the URL is still %q instead of %q because the node is too old to support this setting: upgrade it: %w", m.URL, url, catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "the URL is still %q instead of %q because the node is too old to support this setting: upgrade it", m.URL, url)
 	}
 	if err == nil {
 		r.warnAboutURL(ctx, env, url)

@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -70,7 +71,7 @@ func (r *remote) changeKeys(ctx context.Context, env ops.Env, timeout *ops.Timeo
 		last, err = ops.Send(ctx, &r.Servers, (*api.Client).ChangeKeys, api.KeysRequest{Goal: goal})
 		if err != nil {
 			if ops.IsTemporary(err) && ctx.Err() == nil {
-				say("retrying: " + render.ErrorText(catalog.Text(err)))
+				say("retrying: " + errmsg.Line(err))
 			}
 			return false, "", err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
@@ -75,7 +76,7 @@ func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) er
 		case err != nil && !ops.IsTemporary(err):
 			return err
 		case err != nil:
-			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), render.CleanLine(render.ErrorText(err.Error())))
+			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), render.CleanLine(errmsg.Line(err)))
 		default:
 			err := r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
 				fmt.Fprintln(w, render.Stamp(env.Now()))

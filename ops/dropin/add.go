@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/ops"
 )
 
@@ -59,7 +60,7 @@ func (r *run) add(ctx context.Context, o options) error {
 	}
 	switch {
 	case result.State == catalog.StateStuck:
-		return fmt.Errorf("package %s is stuck: see `symkeep package show %[1]s`: %w", result.Package, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "package %s is stuck: see `symkeep package show %[1]s`", result.Package)
 	case c.Errors > 0:
 		return &ops.ExitError{Code: ops.ExitFailure} // each one was printed
 	}

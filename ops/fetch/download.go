@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/copybuf"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/internal/validate"
@@ -126,7 +127,7 @@ func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
 // verify checks a finished download against the expected digest or, if there is none, checks its file type. This rejects content
 // such as a proxy's login page, which later runs would never replace.
 func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
-	errNotSymbols := fmt.Errorf("the response is not a symbol file and may have come from a proxy: %w", catalog.ErrUnavailable)
+	errNotSymbols := errmsg.Errorf(catalog.ErrUnavailable, "the response is not a symbol file and may have come from a proxy")
 	switch {
 	case !want.IsZero():
 		got, err := digestOf(io.NewSectionReader(d.File, 0, d.size))

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
@@ -231,7 +232,7 @@ func recordFailure(marker string, failure error) {
 	now := time.Now()
 	_ = cmp.Or( // without the marker, lookups are only slower
 		os.MkdirAll(filepath.Dir(marker), 0o700),
-		os.WriteFile(marker, []byte(catalog.Text(failure)), 0o600),
+		os.WriteFile(marker, []byte(errmsg.Line(failure)), 0o600),
 		os.Chtimes(marker, now, now), // a network file system has its own clock
 	)
 }

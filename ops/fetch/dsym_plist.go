@@ -7,8 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/errmsg"
 )
 
 // A plistValue is a value in an XML property list. Only strings and dictionaries are needed.
@@ -23,7 +22,7 @@ type (
 
 // errorDict returns the result for a UUID whose dSYM is not available.
 func errorDict(err error) plistDict {
-	return plistDict{"DBGError": plistString(render.ErrorText(catalog.Text(err)))}
+	return plistDict{"DBGError": plistString(errmsg.Line(err))}
 }
 
 // document returns a property list with d as its root.

@@ -14,7 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render/tools"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -321,5 +321,5 @@ func lackOf(as role, err error) lack {
 	case errors.Is(err, catalog.ErrNotFound):
 		return lack{Role: as, Reason: "not on the server"}
 	}
-	return lack{Role: as, Reason: render.ErrorText(catalog.Text(err)), Retry: ops.IsTemporary(err)}
+	return lack{Role: as, Reason: errmsg.Line(err), Retry: ops.IsTemporary(err)}
 }

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
@@ -25,7 +26,7 @@ func (o *options) filesOf(ctx context.Context, p catalog.Package) ([]catalog.Fil
 		return ops.Ask(ctx, &o.servers, func(c *api.Client, ctx context.Context) (api.FilesPage, error) { return c.Files(ctx, p.ID, after) })
 	})
 	if err == nil && len(files) != p.Files {
-		err = fmt.Errorf("package %s: the server lists %d of its %d files: %w", p.ID, len(files), p.Files, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "package %s: the server lists %d of its %d files", p.ID, len(files), p.Files)
 	}
 	return files, err
 }

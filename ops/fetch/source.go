@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
@@ -138,7 +139,7 @@ func (s *source) ask(ctx context.Context, c call) (err error) {
 		case errors.Is(err, api.ErrRefused):
 			return &fatalError{err}
 		case late && s.patience > 0 && time.Since(begun) >= s.patience:
-			return fmt.Errorf("the server is still waiting for an upstream after %s: %w", render.Duration(s.patience), catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "the server is still waiting for an upstream after %s", render.Duration(s.patience))
 		case late:
 			defer s.progress.await(c.route)()
 			continue
@@ -211,7 +212,7 @@ func (s *source) try(ctx context.Context, client *api.Client, c call, header htt
 		err = c.read(resp, dog.Reader(resp.Body, stallLimit, func(n int) { s.progress.received.Add(int64(n)) }))
 	}
 	if errors.Is(dog.Explain(err), watchdog.ErrStalled) {
-		return false, fmt.Errorf("%s: no data for %s: %w", client.Base(), render.Duration(stallLimit), catalog.ErrUnavailable)
+		return false, errmsg.Errorf(catalog.ErrUnavailable, "%s: no data for %s", client.Base(), render.Duration(stallLimit))
 	}
 	return resp == nil && time.Since(begun) >= lateAnswer, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/files/symstore"
 	"symkeep/internal/symid"
@@ -60,7 +61,7 @@ func (p *pass) importExportedPackage(ctx context.Context, manifest string) error
 	p.out.sawExport()
 	err = p.deliverExported(ctx, b, c)
 	if c.Dependency != "" && errors.Is(err, api.ErrRefused) { // the token may cover only the exported product
-		p.out.leaveOutAll(b, len(b.files), c.Dependency+", but "+catalog.Text(err))
+		p.out.leaveOutAll(b, len(b.files), c.Dependency+", but "+errmsg.Line(err))
 		return nil
 	}
 	return err

@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -32,7 +31,7 @@ func (im *importer) follow(ctx context.Context) error {
 		m.quick = began.Before(nextScan)
 		err := im.scan(ctx, m)
 		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; retrying in %s\n", render.ErrorText(catalog.Text(err)), im.timing.poll)
+			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; retrying in %s\n", errmsg.Line(err), im.timing.poll)
 		}
 		if err == nil && !m.quick {
 			if im.out.packages() == before { // otherwise the time includes pushes

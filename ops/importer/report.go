@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -109,7 +110,7 @@ func (o *output) leaveOut(b *batch, path, why string) {
 
 // leaveOutPoolFile tells why a deb or an rpm is not imported.
 func (o *output) leaveOutPoolFile(path string, why error) {
-	text := catalog.Text(why)
+	text := errmsg.Line(why)
 	o.tell(event{Event: "left-out", Path: path, Message: text}, fmt.Sprintf("left out %s: %s", path, text), func(t *totals) { t.LeftOut++ })
 }
 
@@ -257,7 +258,7 @@ func (o *output) outcome() error {
 	defer o.mu.Unlock()
 	switch {
 	case o.stuckIn != "":
-		return fmt.Errorf("package %s is stuck: see `symkeep package show %[1]s`: %w", o.stuckIn, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "package %s is stuck: see `symkeep package show %[1]s`", o.stuckIn)
 	case o.total.LeftOut+o.total.Problems > 0:
 		return &ops.ExitError{Code: ops.ExitVerdict} // each of them was printed
 	}

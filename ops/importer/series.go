@@ -10,6 +10,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -99,7 +100,7 @@ func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) e
 		case isOpen:
 			im.out.note(b, "", fmt.Sprintf("waiting for package %s, which was started by another import", id))
 		case idle >= agent.DefaultConfig().Timeout:
-			return fmt.Errorf("%s: package %s has no verdict: see `symkeep package show %[2]s`: %w", b, id, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "%s: package %s has no verdict: see `symkeep package show %[2]s`", b, id)
 		}
 		if !sleep.For(ctx, longPoll/10) {
 			return context.Cause(ctx)

@@ -18,6 +18,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/symstore"
@@ -56,7 +57,7 @@ func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files
 		case errors.Is(f.err, symstore.ErrAbsent):
 			absent++
 		default:
-			im.out.leaveOut(b, f.path, catalog.Text(f.err))
+			im.out.leaveOut(b, f.path, errmsg.Line(f.err))
 		}
 		return f.err != nil
 	}), nil

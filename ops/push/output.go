@@ -17,6 +17,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/ops/push/ci"
@@ -77,7 +78,7 @@ func (o *output) show(env ops.Env, do func(agent.Reporter) (api.Result, error)) 
 	}
 	if err != nil {
 		if o.json {
-			_ = render.WriteJSON(env.Stdout, agent.Event{Event: agent.EventError, Package: r.Package, Message: catalog.Text(err)}) // standard error has it too
+			_ = render.WriteJSON(env.Stdout, agent.Event{Event: agent.EventError, Package: r.Package, Message: errmsg.Line(err)}) // standard error has it too
 		}
 		return err
 	}

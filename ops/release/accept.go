@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -79,7 +80,7 @@ func (s *session) acceptAll(ctx context.Context, q api.AcceptRequest, paths, exc
 		return err
 	}
 	if r.Behind != "" {
-		return fmt.Errorf("nothing was accepted because the list of gaps may be out of date: %s: %w", r.Behind, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "nothing was accepted because the list of gaps may be out of date: %s", r.Behind)
 	}
 	stored := api.Acceptances{Acceptances: []catalog.Acceptance{}}
 	r.Gaps = q.AddGaps(r.Gaps) // leaves the gaps that cannot be accepted

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -42,7 +42,7 @@ func checkAndRecord(ctx context.Context, servers *ops.Servers, q api.ReleaseRequ
 // warnUnprotected warns that retention may delete the symbols in builds, because the dependency on them could not be recorded.
 func warnUnprotected(w io.Writer, r api.Release, builds string, cause error) {
 	render.Wrap(w, "warning: ", fmt.Sprintf("%s %s ships files from %s, and retention may delete their symbols. "+
-		"Pin those builds, or fix this error and check again: %s", r.Product, r.Version, builds, catalog.Text(cause)))
+		"Pin those builds, or fix this error and check again: %s", r.Product, r.Version, builds, errmsg.Line(cause)))
 }
 
 // writeDependencies lists the builds that retention keeps for the version.

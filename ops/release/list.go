@@ -2,13 +2,13 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -86,7 +86,7 @@ func (s *session) currentPage(ctx context.Context, q api.ReleasesQuery) (page ap
 		return response.Behind == "", err
 	})
 	if page.Behind != "" {
-		return page, fmt.Errorf("no node is up to date: %s: %w", page.Behind, catalog.ErrUnavailable)
+		return page, errmsg.Errorf(catalog.ErrUnavailable, "no node is up to date: %s", page.Behind)
 	}
 	return page, err
 }

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/crash/inputs"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/render"
 	"symkeep/ops"
@@ -178,7 +179,7 @@ func (b *batch) record(name string, stacks *api.Stacks, err error) error {
 	case err != nil:
 		return err
 	case stacks.Pending:
-		return fmt.Errorf("%s: %w", stacks.Behind, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%s", stacks.Behind)
 	}
 	b.groups.Add(name, stacks)
 	b.crashes.Add(1)

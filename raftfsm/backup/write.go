@@ -13,6 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -31,7 +32,7 @@ type Writer struct {
 // the error wraps schema.ErrDamaged, and also catalog.ErrUnavailable, because another member may have an undamaged catalog.
 func New(f *raftfsm.FSM, created time.Time) (*Writer, error) {
 	if err := f.Damage(); err != nil {
-		return nil, fmt.Errorf("backup: this node's catalog is corrupt, so it is not backed up: %w: %w", err, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "backup: this node's catalog is corrupt, so it is not backed up: %w", err)
 	}
 	tx, state, err := f.Begin()
 	if err != nil {
@@ -84,7 +85,7 @@ func (b *Writer) eachBlob(fn func(Blob) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("backup: a row cannot be read: %v: %w: %w", r, schema.ErrDamaged, catalog.ErrUnavailable)
+			err = errmsg.Errorf(catalog.ErrUnavailable, "backup: a row cannot be read: %v: %w", r, schema.ErrDamaged)
 		}
 	}()
 	return b.tx.Bucket(schema.BucketBlobs).ForEach(func(k, v []byte) error {

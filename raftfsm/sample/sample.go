@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 )
@@ -46,7 +47,7 @@ func FillAtLevel(fsm *raftfsm.FSM, n, products, feature int, now time.Time) erro
 	f.add(raftfsm.RaiseFeature{Level: feature})
 	f.apply()
 	if len(fsm.Members()) == 0 {
-		return errors.Join(f.err, fmt.Errorf("the catalog has no member: %w", catalog.ErrConflict))
+		return errors.Join(f.err, errmsg.Errorf(catalog.ErrConflict, "the catalog has no member"))
 	}
 	f.node = fsm.Members()[0].ID
 	distance := 300 * 24 * time.Hour / time.Duration(n)

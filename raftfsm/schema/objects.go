@@ -2,12 +2,12 @@ package schema
 
 import (
 	"bytes"
-	"fmt"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/table"
 )
 
@@ -54,9 +54,9 @@ func (h *Head) ReplaceBucket(at time.Time) {
 func (h *Head) CheckBucketUnneeded() error {
 	switch b := h.Bucket; {
 	case b.OnlyCopies > 0:
-		return fmt.Errorf("the bucket has the only copy of %d blobs: %w", b.OnlyCopies, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "the bucket has the only copy of %d blobs", b.OnlyCopies)
 	case b.Blobs > 0 && h.Departed > 0:
-		return fmt.Errorf("a member was just removed, so the bucket may have the only copy of some blobs; retry in a minute: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "a member was just removed, so the bucket may have the only copy of some blobs; retry in a minute")
 	}
 	return nil
 }

@@ -3,12 +3,12 @@ package schema
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"strings"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Periods of cluster time, in milliseconds.
@@ -140,7 +140,7 @@ func PackageByID(tx *bolt.Tx, id catalog.PackageID) (*PackageRow, error) {
 
 // NoPackage returns the error for a package that does not exist.
 func NoPackage(id catalog.PackageID) error {
-	return fmt.Errorf("package %.64q does not exist: %w", id, catalog.ErrNotFound)
+	return errmsg.Errorf(catalog.ErrNotFound, "package %.64q does not exist", id)
 }
 
 // DecodePackage reads a package row. A malformed row panics.

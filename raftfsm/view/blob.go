@@ -3,11 +3,11 @@ package view
 import (
 	"bytes"
 	"context"
-	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/schema"
 )
@@ -19,7 +19,7 @@ func (views Views) Blob(d catalog.Digest) (catalog.Blob, error) {
 		r := schema.BlobByDigest(tx, d)
 		if r == nil {
 			checkNoBlob(tx, d)
-			return fmt.Errorf("blob %s is not in the catalog: %w", d, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "blob %s is not in the catalog", d)
 		}
 		b = blobOf(tx, views.head(), d, r)
 		return nil

@@ -1,12 +1,12 @@
 package view
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // ClusterID returns the id of the cluster. It is empty until CreateCluster is applied.
@@ -50,7 +50,7 @@ func (views Views) Members() []catalog.Member {
 func (views Views) Member(id catalog.NodeID) (catalog.Member, error) {
 	m, ok := views.head().Member(id)
 	if !ok {
-		return catalog.Member{}, fmt.Errorf("node %s is not a cluster member: %w", id, catalog.ErrNotFound)
+		return catalog.Member{}, errmsg.Errorf(catalog.ErrNotFound, "node %s is not a cluster member", id)
 	}
 	return m.Member, nil
 }

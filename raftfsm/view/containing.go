@@ -3,7 +3,6 @@ package view
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/internal/table"
@@ -30,13 +30,13 @@ type FileMatch struct {
 func (views Views) MatchFiles(text string) (*FileMatch, error) {
 	query, err := symid.ParseQuery(text)
 	if err != nil {
-		return nil, fmt.Errorf("%.80q is not the key, ID or SHA-256 of a file: %w", text, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "%.80q is not the key, ID or SHA-256 of a file", text)
 	}
 	m := &FileMatch{}
 	m.Digest, _ = catalog.ParseDigest(strings.ToLower(strings.TrimSpace(text))) // a build ID may be just as long
 	for _, key := range slices.Concat(query.Keys, symid.Alternatives(query.Keys)) {
 		if key.Kind == symid.KindSource {
-			return nil, fmt.Errorf("%.80q is the key of a source file: use the file's SHA-256 instead: %w", text, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "%.80q is the key of a source file: use the file's SHA-256 instead", text)
 		}
 		m.Keys = append(m.Keys, key.Index())
 	}
@@ -75,7 +75,7 @@ func (views Views) MatchIn(m *FileMatch, id catalog.PackageID) (file MatchedFile
 		prefix := slices.Concat(m.Digest[:], []byte(id))
 		k, _ := references(tx, m.Digest, nil).Seek(prefix)
 		if !bytes.HasPrefix(k, prefix) || reader.closesBlob(m.Digest) {
-			return fmt.Errorf("package %s has no such file: %w", id, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "package %s has no such file", id)
 		}
 		file.Candidate = catalog.Candidate{Package: id, File: schema.FileNo(k[len(m.Digest):]), Digest: m.Digest, VerdictIndex: p.VerdictIndex, State: p.State}
 		return nil

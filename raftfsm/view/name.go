@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -262,7 +263,7 @@ func (views Views) Removal(id catalog.PackageID) (Removal, error) {
 			return err
 		}
 		if r.State != catalog.StateTrashed && r.State != catalog.StatePurged {
-			return fmt.Errorf("package %s is %s and has not been deleted: %w", id, r.State, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "package %s is %s and has not been deleted", id, r.State)
 		}
 		ago := int64(views.head().Clock - r.TrashedAt)
 		out = Removal{max(ago, 0), max(schema.KeepTrashed-ago, 0)}

@@ -2,11 +2,11 @@ package view
 
 import (
 	"context"
-	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -84,7 +84,7 @@ func (views Views) Notice(seq uint64) (n catalog.Notice, err error) {
 	err = views.read(func(tx *bolt.Tx) error {
 		row := tx.Bucket(schema.BucketNotices).Get(schema.NoticeKey(seq))
 		if row == nil {
-			return fmt.Errorf("notification %d does not exist: %w", seq, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "notification %d does not exist", seq)
 		}
 		n = schema.DecodeNotice(row).Notice
 		return nil

@@ -2,11 +2,11 @@ package view
 
 import (
 	"bytes"
-	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/internal/table"
 	"symkeep/raftfsm/schema"
 )
@@ -36,7 +36,7 @@ func (views Views) PackageWithKey(key string) (catalog.Package, error) {
 	err := views.read(func(tx *bolt.Tx) error {
 		id := tx.Bucket(schema.BucketIdempotent).Get([]byte(key))
 		if id == nil {
-			return fmt.Errorf("no package has this idempotency key: %w", catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "no package has this idempotency key")
 		}
 		p = referencedPackage(tx, catalog.PackageID(id)).Package
 		return nil
@@ -116,7 +116,7 @@ func (views Views) File(id catalog.PackageID, no int) (catalog.File, error) {
 		row := schema.FileByNo(tx, id, no)
 		if no < 0 || row == nil {
 			checkNoFile(r, no)
-			return fmt.Errorf("package %s has no file %d: %w", id, no, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "package %s has no file %d", id, no)
 		}
 		file = r.Shown(row, no)
 		file.Findings = findings(views.in(tx), r, no, 0, maxShownFindings)
@@ -170,7 +170,7 @@ func (views Views) FileWith(id catalog.PackageID, d catalog.Digest) (catalog.Fil
 		prefix := append(d[:], id...)
 		k, _ := table.Open(tx, schema.BucketRefs).Seek(prefix)
 		if len(id) != schema.PackageLen || !bytes.HasPrefix(k, prefix) {
-			return fmt.Errorf("package %.64q does not list a file with sha256 %s: %w", id, d, catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "package %.64q does not list a file with sha256 %s", id, d)
 		}
 		no := schema.FileNo(k[32:])
 		row := schema.FileByNo(tx, id, no)

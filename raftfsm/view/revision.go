@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm/schema"
 )
 
@@ -53,7 +54,7 @@ func (views Views) sectionContents(section catalog.Section) ([]byte, error) {
 	case catalog.SectionAll:
 		return views.allSections()
 	default:
-		return nil, fmt.Errorf("the settings have no section %.40q: %w", section, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the settings have no section %.40q", section)
 	}
 	return schema.MustJSON(part), nil
 }

@@ -3,12 +3,12 @@ package apiv1
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/store/cab"
 	"symkeep/symhttp"
@@ -108,7 +108,7 @@ func (h backups) openVerified(rq *symhttp.Request, d catalog.Digest) (deliver.Bl
 		b.Close()
 		h.node.Suspect(d, err)
 	}
-	return nil, fmt.Errorf("blob %s: this node's replica is corrupt and is being replaced: %w", d, catalog.ErrUnavailable)
+	return nil, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: this node's replica is corrupt and is being replaced", d)
 }
 
 func (h backups) blobStates(ctx context.Context, r api.BlobsRequest) (api.BlobsResponse, error) {

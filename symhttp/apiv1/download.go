@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strconv"
 
@@ -11,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/symhttp"
@@ -68,18 +68,18 @@ func (h downloads) file(rq *symhttp.Request) error {
 		return err
 	}
 	if len(page.Files) == 0 {
-		return fmt.Errorf("package %s has no file %d: %w", id, no, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "package %s has no file %d", id, no)
 	}
 	f := page.Files[0]
 	if salvages && validate.IsCorrupt(f.Findings) {
-		return fmt.Errorf("file %d of package %s is corrupt: only intact files can be downloaded: %w", no, id, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "file %d of package %s is corrupt: only intact files can be downloaded", no, id)
 	}
 	withheld, err := isWithheld(ctx, h.sender, p.Product, f)
 	if err != nil {
 		return err
 	}
 	if withheld {
-		return fmt.Errorf("file %d of package %s may contain source code, so it requires a token with source access: %w", no, id, api.ErrRefused)
+		return errmsg.Errorf(api.ErrRefused, "file %d of package %s may contain source code, so it requires a token with source access", no, id)
 	}
 	return h.sender.SendFile(rq.RequestCtx, catalog.Candidate{Package: id, File: f.No, Name: symid.BaseName(f.Path), Digest: f.SHA256, State: p.State})
 }
@@ -95,7 +95,7 @@ func goodPackage(ctx context.Context, node PackageTable, id catalog.PackageID) (
 
 func requireGood(p catalog.Package) error {
 	if p.State != catalog.StateGood {
-		return fmt.Errorf("package %s is %s: only good packages can be downloaded: %w", p.ID, p.State, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "package %s is %s: only good packages can be downloaded", p.ID, p.State)
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
@@ -80,7 +81,7 @@ func (h zipDownloads) send(rq *symhttp.Request) error {
 	}
 	cost := int64(max(p.Files, minZipCost))
 	if !h.budget.TryAcquire(cost) {
-		return fmt.Errorf("this node is busy with other zip downloads: try another node, or try again later: %w", catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other zip downloads: try another node, or try again later")
 	}
 	release := sync.OnceFunc(func() { h.budget.Release(cost) })
 	files, err := h.selectFiles(ctx, p, withSources)
@@ -116,7 +117,7 @@ func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSo
 			return nil, err
 		}
 		if len(page.Files) == 0 {
-			return nil, fmt.Errorf("package %s was deleted while its files were being listed: %w", p.ID, catalog.ErrConflict)
+			return nil, errmsg.Errorf(catalog.ErrConflict, "package %s was deleted while its files were being listed", p.ID)
 		}
 		listed += len(page.Files)
 		for _, f := range page.Files {
@@ -128,7 +129,7 @@ func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSo
 				continue
 			}
 			if withheld {
-				return nil, fmt.Errorf("package %s may contain source code: use a token with source access, or add ?sources=false: %w", p.ID, api.ErrRefused)
+				return nil, errmsg.Errorf(api.ErrRefused, "package %s may contain source code: use a token with source access, or add ?sources=false", p.ID)
 			}
 			files = append(files, catalog.File{Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256}) // drops keys and findings to save memory
 		}

@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -121,7 +121,7 @@ func (h finder) findKeys(ctx context.Context, r api.FindRequest) ([]api.FindResp
 		f.Query = r.Queries[i].Q
 		h.served.CheckSection(ctx, f)
 		if !r.Behind && f.Behind != "" && f.Answer != api.AnswerServed {
-			return nil, fmt.Errorf("find: this node cannot tell whether it is up to date: %s: %w", f.Behind, catalog.ErrUnavailable)
+			return nil, errmsg.Errorf(catalog.ErrUnavailable, "find: this node cannot tell whether it is up to date: %s", f.Behind)
 		}
 	}
 	return answers, nil

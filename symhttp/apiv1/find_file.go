@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"path"
@@ -13,6 +12,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -68,7 +68,7 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 // reportFile looks up the keys of a file in several calls, each with a part of the keys.
 func (h finder) reportFile(ctx context.Context, name string, s dumps.Subject) (api.FileReport, error) {
 	if n := len(s.Queries); n > MaxFileKeys {
-		return api.FileReport{}, fmt.Errorf("%s: the file contains %d keys, but the server looks up at most %d: use `symkeep find FILE` instead: %w", name, n, MaxFileKeys, catalog.ErrInvalid)
+		return api.FileReport{}, errmsg.Errorf(catalog.ErrInvalid, "%s: the file contains %d keys, but the server looks up at most %d: use `symkeep find FILE` instead", name, n, MaxFileKeys)
 	}
 	return s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
 		for i := range part {

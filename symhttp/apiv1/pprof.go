@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -70,12 +71,12 @@ func writeCPUProfile(w io.Writer, rq *symhttp.Request) error {
 		return err
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
-		return fmt.Errorf("%v: retry in %d seconds: %w", err, maxCPUSeconds, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%v: retry in %d seconds", err, maxCPUSeconds)
 	}
 	defer pprof.StopCPUProfile()
 	finished := sleep.For(rq.WaitContext(), time.Duration(seconds)*time.Second)
 	if !finished {
-		return fmt.Errorf("this node is stopping, so the profile is incomplete: %w", catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "this node is stopping, so the profile is incomplete")
 	}
 	return nil
 }

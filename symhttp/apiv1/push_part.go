@@ -1,7 +1,6 @@
 package apiv1
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -79,7 +79,7 @@ func receivePart[T any](rq *symhttp.Request, what string, use func(body []byte) 
 	result, err := symhttp.Receive(rq, what, size, func(r io.Reader) (T, error) {
 		body = make([]byte, size)
 		if _, err := io.ReadFull(r, body); err != nil {
-			return none, fmt.Errorf("%s: cannot read the part: %v: %w", what, err, catalog.ErrUnavailable)
+			return none, errmsg.Errorf(catalog.ErrUnavailable, "%s: cannot read the part: %v", what, err)
 		}
 		return use(body)
 	})

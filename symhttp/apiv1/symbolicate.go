@@ -3,7 +3,6 @@ package apiv1
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"reflect"
@@ -11,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
 	"symkeep/symhttp/internal/admitted"
@@ -35,7 +35,7 @@ const (
 	bytesPerFrame = 128 // of stack memory, as an estimate
 )
 
-var errBusy = fmt.Errorf("this node is busy with other crashes: try another node, or try again later: %w", catalog.ErrUnavailable)
+var errBusy = errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other crashes: try another node, or try again later")
 
 // maxCrashElements bounds the elements of all arrays in a crash before it is decoded, because two bytes of JSON may need a hundred
 // bytes of memory.

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/signature"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
 )
@@ -45,7 +46,7 @@ func (h *crashes) symbolicateFile(ctx context.Context, rq *symhttp.Request, t *a
 	}
 	u := crashUpload{crashes: h, request: f, ticket: t}
 	if err := u.rules.Read(strings.NewReader(f.Rules)); err != nil {
-		return api.FileStacks{}, fmt.Errorf("rules: %w: %w", err, catalog.ErrInvalid)
+		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "rules: %w", err)
 	}
 	return symhttp.ReceiveUnlimited(rq, f.Size, func(body io.Reader) (api.FileStacks, error) {
 		if err := u.read(ctx, body); err != nil {
@@ -100,7 +101,7 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 	case c.Other && !dumps.HasCrashName(name):
 		u.groups.Skip(name, c.NoCrash)
 	case err != nil:
-		u.groups.Fail(name, cmp.Or(c.NoCrash, catalog.Text(err)))
+		u.groups.Fail(name, cmp.Or(c.NoCrash, errmsg.Line(err)))
 	case out.Stacks == nil:
 		u.groups.Fail(name, cmp.Or(c.NoCrash, out.NoStacks))
 	default:
@@ -115,7 +116,7 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 // answer returns the stacks of the only crash, or else the groups.
 func (u *crashUpload) answer() (api.FileStacks, error) {
 	if u.groups.Files() == 0 {
-		return api.FileStacks{}, fmt.Errorf("%s: the archive is empty, expected crash dumps or crash reports: %w", u.request.Name, catalog.ErrInvalid)
+		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "%s: the archive is empty, expected crash dumps or crash reports", u.request.Name)
 	}
 	all := u.groups.Result()
 	if s := u.single.Stacks; s != nil {
@@ -129,7 +130,7 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 		return u.single, nil
 	case all.Crashes == 0 && !u.request.Group:
 		first := append(all.Failed, all.Skipped...)[0]
-		return api.FileStacks{}, fmt.Errorf("%s: none of its %d files contains a stack trace; %s: %s: %w", u.request.Name, u.groups.Files(), first.File, first.Problem, catalog.ErrInvalid)
+		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "%s: none of its %d files contains a stack trace; %s: %s", u.request.Name, u.groups.Files(), first.File, first.Problem)
 	}
 	return api.FileStacks{Groups: &all}, nil
 }
@@ -141,7 +142,7 @@ func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Conte
 		out.NoStacks = c.NoCrash
 	}
 	if c.Crash == nil && c.Keys == nil && (c.Other || !f.Find) {
-		return out, fmt.Errorf("%s: %w", cmp.Or(out.NoStacks, c.NoKeys, c.NoCrash), catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "%s", cmp.Or(out.NoStacks, c.NoKeys, c.NoCrash))
 	}
 	if c.Keys != nil {
 		report, err := u.finder.reportFile(ctx, name, *c.Keys)

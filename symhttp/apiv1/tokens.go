@@ -2,10 +2,10 @@ package apiv1
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )
@@ -40,7 +40,7 @@ func Tokens(node TokenRegistry) symhttp.Group {
 	)
 }
 
-var errPlainExchange = fmt.Errorf("the ID token was sent over plain HTTP, where others can read it: use https://; if a reverse proxy terminates TLS, pass its address to --trust-proxy on the nodes: %w", api.ErrRefused)
+var errPlainExchange = errmsg.Errorf(api.ErrRefused, "the ID token was sent over plain HTTP, where others can read it: use https://; if a reverse proxy terminates TLS, pass its address to --trust-proxy on the nodes")
 
 // exchangeToken handles the login of a CI job. If too many logins from an address were refused, it delays the answer.
 func exchangeToken(node TokenRegistry) symhttp.Handler {

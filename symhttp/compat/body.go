@@ -2,7 +2,6 @@ package compat
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -10,6 +9,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/symhttp"
 )
@@ -107,7 +107,7 @@ func (b *watchedBody) explain(err error) error {
 		return b.err
 	}
 	if b.err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	return symhttp.Refuse(http.StatusBadRequest, "the form is malformed or incomplete: %.200v", err)
 }

@@ -6,12 +6,12 @@ import (
 	"compress/gzip"
 	"compress/zlib"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/symhttp"
 )
@@ -78,7 +78,7 @@ func (d *decoder) Read(p []byte) (int, error) {
 // explain says whether the connection or the bytes have caused an error.
 func (d *decoder) explain(err error) error {
 	if d.body.err != nil {
-		return fmt.Errorf("%v: %w", d.body.err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%v", d.body.err)
 	}
 	return symhttp.Refuse(http.StatusBadRequest, "cannot decode the request body with Content-Encoding %s: %v", d.encoding, err)
 }

@@ -24,7 +24,7 @@ func Secret(req *fasthttp.Request, key []byte) string {
 // Explain returns an error as one line for the user of an uploader. tokenAdvice says how this uploader gets a token, and replaces
 // the advice for the commands of symkeep.
 func Explain(e *api.Error, tokenAdvice string) string {
-	text := render.ErrorText(e.Message)
+	text := e.Message
 	if reason, _, found := strings.Cut(text, ": set SYMKEEP_TOKEN"); found && e.Status == http.StatusUnauthorized {
 		text = reason + ": " + tokenAdvice
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/symhttp"
 )
@@ -32,7 +33,7 @@ func AwaitVerdict(rq *symhttp.Request, node Node, id catalog.PackageID) (Verdict
 	case err != nil:
 		return Verdict{}, err
 	case st.State == catalog.StateOpen, st.State == catalog.StateCommitted, st.State == catalog.StateGood && !st.Visible:
-		return Verdict{}, fmt.Errorf("package %s: no verdict yet: see `symkeep package show %s`: %w", id, id, catalog.ErrUnavailable)
+		return Verdict{}, errmsg.Errorf(catalog.ErrUnavailable, "package %s: no verdict yet: see `symkeep package show %s`", id, id)
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()

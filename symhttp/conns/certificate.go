@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -41,11 +42,11 @@ func openCertificate(f *CertificateFiles) (*CertificateFiles, error) {
 	f.reload = make(chan struct{}, 1)
 	var err error
 	if f.read, err = f.contents(); err != nil {
-		return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 	}
 	c, err := f.parse(f.read)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 	}
 	f.use(c)
 	return f, nil

@@ -2,7 +2,6 @@ package debugger
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/embedded"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symfile"
@@ -39,7 +39,7 @@ func (d *Handler) EmbedsSource(ctx context.Context, blob catalog.Digest) (bool, 
 func (d *Handler) embedsSourceIn(ctx context.Context, store *deliver.Store, blob catalog.Digest) (bool, error) {
 	embeds, err := d.embeddings.await(ctx, blob, func() (bool, error) { return d.scan(store, blob) })
 	if err != nil {
-		return false, fmt.Errorf("blob %s: cannot tell yet whether it embeds source code: %w: %w", blob, err, catalog.ErrUnavailable)
+		return false, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: cannot tell yet whether it embeds source code: %w", blob, err)
 	}
 	return embeds, nil
 }

@@ -6,7 +6,6 @@ package gate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Catalog provides the tokens of the cluster, and the settings that say which requests need one.
@@ -215,7 +215,7 @@ func (g *Gate) token(secret string) (*catalog.Token, error) {
 	case errors.Is(err, catalog.ErrNotFound):
 		return nil, unknownToken(hash, err)
 	case err != nil:
-		return nil, fmt.Errorf("token: %v: %w", err, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "token: %v", err)
 	case row.Hash.IsZero():
 		return nil, nil
 	}
@@ -247,5 +247,5 @@ func unauthorized(format string, args ...any) error { return &LoginError{forbidd
 
 // forbidden refuses a request whose token does not have the necessary role or product.
 func forbidden(format string, args ...any) error {
-	return fmt.Errorf(format+": %w", append(args, api.ErrRefused)...)
+	return errmsg.Errorf(api.ErrRefused, format, args...)
 }

@@ -2,12 +2,12 @@ package gate
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Sessions checks the cookies of the web interface.
@@ -44,7 +44,7 @@ func (g *Gate) sessionSecret(rc *fasthttp.RequestCtx) (string, error) {
 	case errors.Is(err, catalog.ErrNotFound):
 		return "", errSessionEnded
 	case err != nil:
-		return "", fmt.Errorf("session: %v: %w", err, catalog.ErrUnavailable)
+		return "", errmsg.Errorf(catalog.ErrUnavailable, "session: %v", err)
 	}
 	rc.SetUserValue(sessionKey{}, s.ID)
 	return s.Secret, nil

@@ -3,11 +3,11 @@ package peerv1
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/symhttp"
 )
@@ -31,7 +31,7 @@ func Parts(node PartCollector) symhttp.Group {
 		}
 		body, err := rq.ReadBody(upload.MaxPartBytes)
 		if err != nil { // the other member has checked the size, so the link has failed
-			return upload.Progress{}, fmt.Errorf("blob %s: %v: %w", p.Digest, err, catalog.ErrUnavailable)
+			return upload.Progress{}, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: %v", p.Digest, err)
 		}
 		p.Node = "" // never forward it again
 		return node.AddPart(rq.Context(), p, body)

@@ -2,9 +2,9 @@ package upload
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // MaxBatchBlobs limits the blobs of a batch. The size limits of a part also apply to a whole batch.
@@ -45,19 +45,19 @@ func ParseBatch(body []byte) ([]BatchBlob, error) {
 	seen := map[catalog.Digest]bool{}
 	for rest := body; len(rest) > 0; {
 		if len(blobs) == MaxBatchBlobs {
-			return nil, fmt.Errorf("the batch exceeds the limit of %d blobs: %w", MaxBatchBlobs, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "the batch exceeds the limit of %d blobs", MaxBatchBlobs)
 		}
 		if len(rest) < BatchHeaderBytes {
-			return nil, fmt.Errorf("the batch ends within the header of blob number %d: %w", len(blobs)+1, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "the batch ends within the header of blob number %d", len(blobs)+1)
 		}
 		digest := catalog.Digest(rest)
 		length := binary.BigEndian.Uint32(rest[len(digest):])
 		rest = rest[BatchHeaderBytes:]
 		if int64(length) > int64(len(rest)) {
-			return nil, fmt.Errorf("blob %s: its length is %d bytes, but the batch ends after %d: %w", digest, length, len(rest), catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "blob %s: its length is %d bytes, but the batch ends after %d", digest, length, len(rest))
 		}
 		if seen[digest] {
-			return nil, fmt.Errorf("blob %s: the batch contains it twice: %w", digest, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "blob %s: the batch contains it twice", digest)
 		}
 		seen[digest] = true
 		blobs = append(blobs, BatchBlob{Digest: digest, Content: rest[:length]})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"crypto/sha1"
 	"encoding/hex"
-	"fmt"
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Limits of an upload in chunks.
@@ -30,7 +30,7 @@ func (s SHA1) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 func (s *SHA1) UnmarshalText(text []byte) error {
 	b, err := hex.DecodeString(string(text))
 	if err != nil || len(b) != len(s) {
-		return fmt.Errorf("invalid checksum %.80q: expected 40 hex digits: %w", text, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "invalid checksum %.80q: expected 40 hex digits", text)
 	}
 	*s = SHA1(b)
 	return nil

@@ -2,10 +2,10 @@ package upload
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -43,4 +43,4 @@ type Description struct {
 }
 
 // ErrNoFiles says that a Draft has no file, so that there is no package. It wraps catalog.ErrInvalid.
-var ErrNoFiles = fmt.Errorf("the upload contains no symbol files or executables: %w", catalog.ErrInvalid)
+var ErrNoFiles = errmsg.Errorf(catalog.ErrInvalid, "the upload contains no symbol files or executables")

@@ -1,10 +1,10 @@
 package upload
 
 import (
-	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Size limits for a single part.
@@ -28,7 +28,7 @@ const (
 // Validate returns an error that wraps catalog.ErrInvalid if the encoding is unknown.
 func (e Encoding) Validate() error {
 	if e != Raw && e != MSZIP {
-		return fmt.Errorf("unknown part encoding %.20q, expected %s or %s: %w", e, Raw, MSZIP, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "unknown part encoding %.20q, expected %s or %s", e, Raw, MSZIP)
 	}
 	return nil
 }

@@ -5,11 +5,11 @@ package access
 import (
 	"crypto/rand"
 	"crypto/sha256"
-	"fmt"
 	"hash/crc32"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Kind is the prefix of a secret. It tells people and secret scanners what the text is.
@@ -86,11 +86,11 @@ func ParseSecret(s string) (Kind, error) {
 	k := Kind(s[:min(len(s), 4)])
 	switch {
 	case k != API && k != Debugger:
-		return "", fmt.Errorf("token: must start with %s or %s: %w", API, Debugger, catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "token: must start with %s or %s", API, Debugger)
 	case len(s) != length:
-		return "", fmt.Errorf("token: found %d characters, expected %d; make sure that you copied the whole token: %w", len(s), length, catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "token: found %d characters, expected %d; make sure that you copied the whole token", len(s), length)
 	case strings.Trim(s[4:], digits) != "" || !hasChecksum(s):
-		return "", fmt.Errorf("token: checksum mismatch; check it for typos: %w", catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "token: checksum mismatch; check it for typos")
 	}
 	return k, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Fingerprint returns the SHA-256 of a certificate, as 64 hex digits in lower case.
@@ -18,7 +19,7 @@ func Fingerprint(cert *x509.Certificate) string { return fmt.Sprintf("%x", sha25
 func ParseFingerprint(s string) (string, error) {
 	b, err := hex.DecodeString(strings.Join(strings.Fields(strings.ReplaceAll(s, ":", " ")), ""))
 	if err != nil || len(b) != sha256.Size {
-		return "", fmt.Errorf("fingerprint %.100q: expected 64 hex digits: %w", s, catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "fingerprint %.100q: expected 64 hex digits", s)
 	}
 	return hex.EncodeToString(b), nil
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -26,7 +27,7 @@ var Plain Key
 const keyPrefix = "skc_"
 
 // ErrBadKey is wrapped by errors about text that holds no cluster key. It wraps catalog.ErrInvalid.
-var ErrBadKey = fmt.Errorf("use a copy of security/cluster.key from a member's data directory, or generate a key for a new cluster with `openssl rand -hex 32`: %w", catalog.ErrInvalid)
+var ErrBadKey = errmsg.Errorf(catalog.ErrInvalid, "use a copy of security/cluster.key from a member's data directory, or generate a key for a new cluster with `openssl rand -hex 32`")
 
 // NewKey returns a random key.
 func NewKey() Key {

@@ -1,10 +1,10 @@
 package nodeauth
 
 import (
-	"fmt"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A State describes a Ring without revealing a key, so that members can tell each other how far they are.
@@ -82,7 +82,7 @@ func Next(own Ring, others []State, goal Goal) (next Ring, done bool, err error)
 	}
 	a, b := own.keys[0], own.keys[1]
 	if goal == Rotate && a == Plain {
-		return own, false, fmt.Errorf("the cluster is being secured: finish that first with `symkeep cluster secure`: %w", catalog.ErrConflict)
+		return own, false, errmsg.Errorf(catalog.ErrConflict, "the cluster is being secured: finish that first with `symkeep cluster secure`")
 	}
 	least, most := 1+own.use, 1+own.use
 	for _, s := range others {
@@ -126,11 +126,11 @@ func nextOfSingle(own Ring, others []State, goal Goal) (next Ring, done bool, er
 	case goal == Undo && k != Plain:
 		return own, false, errTooLate
 	case goal == Rotate && k == Plain:
-		return own, false, fmt.Errorf("the cluster has no key yet: run `symkeep cluster secure`: %w", catalog.ErrConflict)
+		return own, false, errmsg.Errorf(catalog.ErrConflict, "the cluster has no key yet: run `symkeep cluster secure`")
 	case goal == Rotate, goal == Secure && k == Plain, goal != Undo && begun:
 		return at(k, NewKey(), 1), false, nil
 	}
 	return own, same, nil
 }
 
-var errTooLate = fmt.Errorf("too late to undo, because members already reject connections without a key; run `symkeep cluster secure` to finish: %w", catalog.ErrConflict)
+var errTooLate = errmsg.Errorf(catalog.ErrConflict, "too late to undo, because members already reject connections without a key; run `symkeep cluster secure` to finish")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Variables of a CI job that symkeep defines itself.
@@ -112,7 +113,7 @@ func fetchToken(req *http.Request, system, secret, field string) (string, error)
 		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err // without the URL
 		}
-		return "", fmt.Errorf("cannot get this %s job's OIDC token from %s: %v: %w", system, req.URL.Host, err, catalog.ErrUnavailable)
+		return "", errmsg.Errorf(catalog.ErrUnavailable, "cannot get this %s job's OIDC token from %s: %v", system, req.URL.Host, err)
 	}
 	defer resp.Body.Close()
 	var answer map[string]json.RawMessage
@@ -120,7 +121,7 @@ func fetchToken(req *http.Request, system, secret, field string) (string, error)
 	token := text(answer[field])
 	switch {
 	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
-		return "", fmt.Errorf("cannot get this %s job's OIDC token: %s returned %s: %w", system, req.URL.Host, resp.Status, catalog.ErrUnavailable)
+		return "", errmsg.Errorf(catalog.ErrUnavailable, "cannot get this %s job's OIDC token: %s returned %s", system, req.URL.Host, resp.Status)
 	case resp.StatusCode != http.StatusOK || err != nil || token == "":
 		return "", fmt.Errorf("cannot get this %s job's OIDC token: %s returned %s without a token", system, req.URL.Host, resp.Status)
 	}

@@ -1,7 +1,6 @@
 package oidc
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"unicode"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // HasWildcard reports whether one of a rule's claim values contains a *.
@@ -26,8 +26,8 @@ const maxPersonalLifetime = 100 * 365 * 24 * time.Hour
 // CheckRule rejects a new rule that is malformed or unsafe. The error wraps catalog.ErrInvalid.
 func CheckRule(r catalog.JobRule) error {
 	if strings.Contains(r.Issuer, "?appid=") {
-		return fmt.Errorf("issuer %.200q: remove ?appid= from the issuer, and pass --jwks-url 'https://login.microsoftonline.com/TENANT_ID/discovery/v2.0/keys?appid=CLIENT_ID': %w",
-			r.Issuer, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "issuer %.200q: remove ?appid= from the issuer, and pass --jwks-url 'https://login.microsoftonline.com/TENANT_ID/discovery/v2.0/keys?appid=CLIENT_ID'",
+			r.Issuer)
 	}
 	if err := r.Validate(); err != nil {
 		return err
@@ -36,10 +36,10 @@ func CheckRule(r catalog.JobRule) error {
 		return err
 	}
 	if r.KeysURL != "" && !isSafeKeysURL(r.KeysURL) {
-		return fmt.Errorf("the JWKS URL must be an https URL without a username or password: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the JWKS URL must be an https URL without a username or password")
 	}
 	if r.PersonalTokenMillis < 0 || r.PersonalTokenMillis > maxPersonalLifetime.Milliseconds() {
-		return fmt.Errorf("the lifetime of personal tokens is %d ms, expected 0 to 100 years: %w", r.PersonalTokenMillis, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the lifetime of personal tokens is %d ms, expected 0 to 100 years", r.PersonalTokenMillis)
 	}
 	for name, value := range r.Claims {
 		if name != claimVerified && strings.ContainsFunc(value, isLetterOrDigit) { // as opposed to * or *@*
@@ -47,7 +47,7 @@ func CheckRule(r catalog.JobRule) error {
 		}
 	}
 	if r.Wildcards {
-		return fmt.Errorf("the rule would accept every identity from %s: add a claim whose value is more than *: %w", r.Issuer, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the rule would accept every identity from %s: add a claim whose value is more than *", r.Issuer)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -59,7 +60,7 @@ func NewSignIn(cfg SignInConfig) (*SignIn, error) {
 		return nil, err
 	}
 	if cfg.ClientID == "" {
-		return nil, fmt.Errorf("login at %s: the client ID is missing; use the one that the provider assigned to symkeep: %w", issuer, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "login at %s: the client ID is missing; use the one that the provider assigned to symkeep", issuer)
 	}
 	s := &SignIn{issuer: issuer, client: oauth2.Config{ClientID: cfg.ClientID, Scopes: splitList(cfg.Scopes)}, pending: map[string]*Login{}}
 	if len(s.client.Scopes) > 0 && !slices.Contains(s.client.Scopes, oidc.ScopeOpenID) {

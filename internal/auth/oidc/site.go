@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 const (
@@ -57,8 +58,8 @@ func (s *site) client() *http.Client { return &http.Client{Transport: s} }
 func (s *site) RoundTrip(req *http.Request) (*http.Response, error) {
 	u := req.URL
 	if u.Scheme != s.url.Scheme || !strings.EqualFold(u.Host, s.url.Host) {
-		return nil, fmt.Errorf("its signing keys are on a different server (%s://%s); if you trust that server, add the rule with --jwks-url %.200q: %w",
-			u.Scheme, u.Host, u, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "its signing keys are on a different server (%s://%s); if you trust that server, add the rule with --jwks-url %.200q",
+			u.Scheme, u.Host, u)
 	}
 	a := s.recent(u.String())
 	if a == nil {
@@ -87,7 +88,7 @@ func (s *site) recent(u string) *answer {
 func (s *site) ask(req *http.Request) *answer {
 	body, err := s.fetch(req)
 	if err != nil {
-		err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%w", err)
 	}
 	a := answer{s.now(), body, err}
 	s.mu.Lock()

@@ -21,6 +21,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Audience is the audience of tokens and rules unless somebody names another one.
@@ -66,11 +67,11 @@ func CheckIssuer(name string) error {
 	u, err := url.Parse(name)
 	switch {
 	case err != nil || u.Host == "":
-		return fmt.Errorf("issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com: %w", name, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "issuer %.80q: expected a URL such as https://token.actions.githubusercontent.com", name)
 	case u.Scheme == "https", u.Scheme == "http" && catalog.IsLoopback(u.Hostname()):
 		return nil
 	}
-	return fmt.Errorf("issuer %.80q: must use https, because its signing keys could be tampered with over http: %w", name, catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "issuer %.80q: must use https, because its signing keys could be tampered with over http", name)
 }
 
 // IssuerOf returns the issuer that a token names. It verifies nothing.
@@ -259,7 +260,7 @@ func (i *issuer) locateKeys(ctx context.Context) (string, error) {
 	ctx = oidc.ClientContext(ctx, i.site.client())
 	provider, err := oidc.NewProvider(ctx, i.name)
 	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return "", fmt.Errorf("issuer %s: it identifies itself as %.200q; trust that URL instead: %w", i.name, other.Discovered, catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "issuer %s: it identifies itself as %.200q; trust that URL instead", i.name, other.Discovered)
 	}
 	if err != nil {
 		return "", i.unavailable(err)
@@ -277,7 +278,7 @@ func (i *issuer) unavailable(err error) error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
 	}
-	return fmt.Errorf("issuer %s: a node cannot fetch its signing keys: %v: %w", i.name, err, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "issuer %s: a node cannot fetch its signing keys: %v", i.name, err)
 }
 
 // A keySet tells the caller of Verify why a signature was not verified. The library reports it as text only.

@@ -2,11 +2,12 @@ package walk
 
 import (
 	"cmp"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"symkeep/internal/errmsg"
 )
 
 // An Exclusion tells what a scan passes over. It is safe for concurrent use.
@@ -37,7 +38,7 @@ func NewExclusion(patterns []string) (*Exclusion, error) {
 		g.text = text
 		g.elems = excludeElems(strings.TrimPrefix(strings.TrimPrefix(pattern, "./"), "/"))
 		if name == "" || slices.ContainsFunc(g.elems, globElem.malformed) {
-			return nil, fmt.Errorf("exclude %q: invalid pattern, expected something like *.7z or test/data: %w", text, ErrUsage)
+			return nil, errmsg.Errorf(ErrUsage, "exclude %q: invalid pattern, expected something like *.7z or test/data", text)
 		}
 		if first, _, _ := strings.Cut(pattern, "/"); first == "" || first == "." || first == ".." || filepath.IsAbs(text) {
 			g.absolute.elems = excludeElems(absolute(text) + pattern[len(strings.TrimSuffix(pattern, "/")):])

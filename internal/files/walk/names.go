@@ -2,10 +2,10 @@ package walk
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 )
 
@@ -29,8 +29,8 @@ func name(files []File) error {
 			path = strings.TrimPrefix(argPrefix(f)+"/"+path, "/")
 		}
 		if other, ok := seen[path]; ok && len(clashes) < maxNamed {
-			clashes = append(clashes, fmt.Errorf("%s and %s would both be stored as %q in the package: push a directory that contains both, or push them separately: %w",
-				other, f.Local, path, ErrUsage))
+			clashes = append(clashes, errmsg.Errorf(ErrUsage, "%s and %s would both be stored as %q in the package: push a directory that contains both, or push them separately",
+				other, f.Local, path))
 		}
 		files[i].Path, seen[path] = path, f.Local
 	}

@@ -2,12 +2,12 @@ package walk
 
 import (
 	"cmp"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/localpath"
 )
 
@@ -59,7 +59,7 @@ func isPlain(folder, elem string) bool {
 func (w *walker) matching(folder string, pattern *glob) error {
 	arg := cmp.Or(folder, ".")
 	if fi, err := os.Stat(arg); err != nil || !fi.IsDir() {
-		return fmt.Errorf("%s: directory %s does not exist: %w", pattern.text, arg, ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s: directory %s does not exist", pattern.text, arg)
 	}
 	real, err := localpath.Real(arg)
 	if err != nil {
@@ -71,7 +71,7 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	if err != nil || pattern.used.Load() {
 		return err
 	}
-	return fmt.Errorf("%s: the pattern matches no files or directories: %w", pattern.text, ErrUsage)
+	return errmsg.Errorf(ErrUsage, "%s: the pattern matches no files or directories", pattern.text)
 }
 
 // follows reports whether l is a link to a folder that the pattern of the PATH names, and returns the path by which to open it.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
@@ -61,7 +62,7 @@ type walker struct {
 // entries of folders that are not files, such as pipes. An argument that names nothing is an ErrUsage.
 func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) ([]File, error) {
 	if len(paths) == 0 {
-		return nil, fmt.Errorf("no PATH given: specify at least one file or directory: %w", ErrUsage)
+		return nil, errmsg.Errorf(ErrUsage, "no PATH given: specify at least one file or directory")
 	}
 	w := &walker{skipped: skipped, exclude: exclude, byReal: map[string]int{}, without: map[string]bool{}}
 	for _, p := range paths {
@@ -104,20 +105,20 @@ func (w *walker) path(p string) error {
 
 func (w *walker) argument(arg string) error {
 	if strings.TrimSpace(arg) == "" {
-		return fmt.Errorf("PATH is empty, expected a file or directory: %w", ErrUsage)
+		return errmsg.Errorf(ErrUsage, "PATH is empty, expected a file or directory")
 	}
 	local, err := w.followArgument(arg)
 	if err != nil {
-		return fmt.Errorf("%s is %v: pass its directory, or the file that you mean: %w", arg, err, ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s is %v: pass its directory, or the file that you mean", arg, err)
 	}
 	fi, err := os.Stat(local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s: no such file or directory: %w", arg, ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s: no such file or directory", arg)
 	case err != nil:
 		return err
 	case !fi.IsDir() && !localpath.IsFile(fi):
-		return fmt.Errorf("%s is %s, expected a file or directory: %w", arg, modeName(fi.Mode()), ErrUsage)
+		return errmsg.Errorf(ErrUsage, "%s is %s, expected a file or directory", arg, modeName(fi.Mode()))
 	}
 	real, err := localpath.Real(local)
 	if err != nil {

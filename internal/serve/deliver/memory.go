@@ -1,13 +1,13 @@
 package deliver
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 )
 
@@ -88,7 +88,7 @@ func awaitFreed(s *source, freed <-chan struct{}, until time.Time) error {
 	case <-s.ctx.Done():
 		return s.stopped()
 	case <-time.After(time.Until(until)):
-		return fmt.Errorf("blob %s: %w: %w", s.digest, errNoMemory, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: %w", s.digest, errNoMemory)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/sleep"
@@ -246,7 +247,7 @@ func (r *reader) awaitBlock(until time.Time) (*block, error) {
 	case <-r.src.ctx.Done():
 		err = r.src.stopped()
 	case <-timeout:
-		err = fmt.Errorf("blob %s: the first block did not arrive in time: %w", r.src.digest, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "blob %s: the first block did not arrive in time", r.src.digest)
 	}
 	if err != nil {
 		r.memory.release(b)

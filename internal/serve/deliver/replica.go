@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 )
 
@@ -162,4 +163,4 @@ func isFileError(err error) bool {
 }
 
 // errRepacked means that the blob has been stored in another packed form since an answer was created. A retry gets the new one.
-var errRepacked = fmt.Errorf("the stored file has been replaced: %w", catalog.ErrUnavailable)
+var errRepacked = errmsg.Errorf(catalog.ErrUnavailable, "the stored file has been replaced")

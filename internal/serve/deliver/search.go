@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
 )
@@ -54,7 +55,7 @@ func (s *source) search(until time.Time, f func(r io.ReaderAt, size int64) error
 	case s.st.searches <- struct{}{}:
 		defer func() { <-s.st.searches }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("blob %s: too many files are being searched: %w", s.digest, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: too many files are being searched", s.digest)
 	}
 	whole := s.st.newReader(c, Span{0, c.size}) // its cursor keeps the blocks in memory, because f jumps back and forth
 	defer whole.Close()

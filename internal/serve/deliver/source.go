@@ -3,7 +3,6 @@ package deliver
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -132,7 +132,7 @@ func (s *source) stopped() error {
 	if errors.Is(context.Cause(s.ctx), ErrPurged) {
 		why = ErrPurged
 	}
-	return fmt.Errorf("blob %s: %w: %w", s.digest, why, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: %w", s.digest, why)
 }
 
 // open returns the replica, and opens it if necessary. Concurrent callers share one attempt, which ends at the first caller's until.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/fault"
@@ -74,7 +75,7 @@ func (s *Store) commit(all []*arrival, rule onConflict) error {
 	slices.SortFunc(all, func(a, b *arrival) int { return bytes.Compare(a.entry.Digest[:], b.entry.Digest[:]) })
 	for i, a := range all {
 		if i > 0 && a.entry.Digest == all[i-1].entry.Digest {
-			return fmt.Errorf("blob %s is listed twice: %w", a.entry.Digest, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "blob %s is listed twice", a.entry.Digest)
 		}
 		if err := a.checkComplete(); err != nil {
 			return err

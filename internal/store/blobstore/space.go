@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // FullAdvice says how to make room on a node's disk. Deleting packages would not help, because the trash keeps their files.
@@ -41,7 +42,7 @@ func (m Marks) orDefault() Marks {
 func (m Marks) Validate() error {
 	d := m.orDefault()
 	if d.Warn < 0 || d.Warn > d.Rebalance || d.Rebalance > d.Ingest || d.Ingest > d.ReadOnly || d.ReadOnly > 1 {
-		return fmt.Errorf("disk usage thresholds %g, %g, %g, %g: expected increasing values between 0 and 1: %w", d.Warn, d.Rebalance, d.Ingest, d.ReadOnly, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "disk usage thresholds %g, %g, %g, %g: expected increasing values between 0 and 1", d.Warn, d.Rebalance, d.Ingest, d.ReadOnly)
 	}
 	return nil
 }
@@ -208,12 +209,12 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 	sp.Reserved = s.reserved + n
 	if limit, level := use.Limit(sp.Marks); sp.Share() > limit {
 		if use == ForAnswer { // users read this text, so it has no path
-			return nil, fmt.Errorf("the disk is too full: usage would reach %.1f %%, and the limit is %.0f %%: free up or add disk space: %w",
-				100*sp.Share(), 100*limit, catalog.ErrFull)
+			return nil, errmsg.Errorf(catalog.ErrFull, "the disk is too full: usage would reach %.1f %%, and the limit is %.0f %%: free up or add disk space",
+				100*sp.Share(), 100*limit)
 		}
-		return nil, fmt.Errorf("blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s "+
-			"threshold is %.0f %%: %s: %w",
-			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, FullAdvice, catalog.ErrFull)
+		return nil, errmsg.Errorf(catalog.ErrFull, "blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s "+
+			"threshold is %.0f %%: %s",
+			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, FullAdvice)
 	}
 	s.reserved += n
 	return &reservation{s: s, left: n}, nil

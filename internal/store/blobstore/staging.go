@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/durable"
 )
@@ -54,7 +55,7 @@ func (s *Store) CreateFor(use Use, size int64) (*Staging, error) {
 // FullError makes an error of a full disk wrap catalog.ErrFull.
 func FullError(err error) error {
 	if durable.IsFull(err) {
-		return fmt.Errorf("%w: %w", catalog.ErrFull, err)
+		return errmsg.Errorf(catalog.ErrFull, "%w", err)
 	}
 	return err
 }

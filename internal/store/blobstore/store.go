@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/fault"
@@ -232,7 +233,7 @@ func (s *Store) Stat(d catalog.Digest) (Entry, error) {
 		return Entry{}, fmt.Errorf("blob %s: local index: %w", d, err)
 	}
 	if !ok {
-		return Entry{}, fmt.Errorf("blob %s: not on this node: %w", d, catalog.ErrNotFound)
+		return Entry{}, errmsg.Errorf(catalog.ErrNotFound, "blob %s: not on this node", d)
 	}
 	return e, nil
 }
@@ -266,7 +267,7 @@ func (s *Store) OpenBlob(d catalog.Digest) (*os.File, Entry, error) {
 	if err := s.forgetMissing(d); err != nil {
 		return nil, Entry{}, err
 	}
-	return nil, Entry{}, fmt.Errorf("blob %s: its file is missing on this node: %w", d, catalog.ErrNotFound)
+	return nil, Entry{}, errmsg.Errorf(catalog.ErrNotFound, "blob %s: its file is missing on this node", d)
 }
 
 // forgetMissing drops the entry of a blob that has no file.

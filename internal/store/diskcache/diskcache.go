@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lru"
 )
@@ -132,7 +133,7 @@ func (c *Cache[K, V]) OpenFile(k K) (*os.File, *Entry[K, V], error) {
 		}
 		c.Remove(e)
 	}
-	return nil, nil, fmt.Errorf("file %v: not in the cache %s: %w", k, filepath.Base(c.cfg.Dir), catalog.ErrNotFound)
+	return nil, nil, errmsg.Errorf(catalog.ErrNotFound, "file %v: not in the cache %s", k, filepath.Base(c.cfg.Dir))
 }
 
 // Path returns the path of a file.

@@ -13,9 +13,10 @@ var layers = [][]string{
 	// The tests of every package may import these.
 	{"internal/testenv/syncfault", "internal/testenv/tooltest"},
 	{
-		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/freeport",
+		"docs", "internal/api/health", "internal/render/remedy", "internal/symid", "internal/sys", "internal/testenv/freeport",
 		"internal/testenv/fulltest", "internal/testenv/memnet",
 	},
+	{"internal/errmsg"},
 	{"internal/catalog", "internal/serve/misses", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},
 	{
 		"internal/api/upload", "internal/auth/access", "internal/auth/audit", "internal/auth/nodeauth", "internal/auth/oidc",

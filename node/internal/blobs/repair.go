@@ -3,10 +3,10 @@ package blobs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/node/internal/cluster"
@@ -20,10 +20,10 @@ func (s *Service) Repair(ctx context.Context, d catalog.Digest, packed io.Reader
 		return err
 	}
 	if row.Refs == 0 || row.Packed.Size == 0 {
-		return fmt.Errorf("blob %s: no package needs it: %w", d, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "blob %s: no package needs it", d)
 	}
 	if limit := cab.MaxPacked(row.RawSize); size < 1 || size > limit {
-		return fmt.Errorf("blob %s: Content-Length %d, expected 1 to %d: %w", d, size, limit, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "blob %s: Content-Length %d, expected 1 to %d", d, size, limit)
 	}
 	file, err := s.cfg.Store.CreateFor(blobstore.ForIngest, size)
 	if err != nil {
@@ -35,17 +35,17 @@ func (s *Service) Repair(ctx context.Context, d catalog.Digest, packed io.Reader
 	}
 	info, err := cab.VerifyRaw(ctx, file, size)
 	if errors.Is(err, cab.ErrCorrupt) || errors.Is(err, cab.ErrFormat) {
-		return fmt.Errorf("blob %s: the file is corrupt: %v: %w", d, err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "blob %s: the file is corrupt: %v", d, err)
 	}
 	if err != nil {
 		return err
 	}
 	if info.RawSHA256 != d {
-		return fmt.Errorf("blob %s: the file contains blob %x: %w", d, info.RawSHA256, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "blob %s: the file contains blob %x", d, info.RawSHA256)
 	}
 	if info.PackedSHA256 != row.Packed.SHA256 && row.HasCopy() {
-		return fmt.Errorf("blob %s: the file is compressed differently from the replicas that the catalog lists: remove the dead members that had them, "+
-			"and try again: %w", d, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "blob %s: the file is compressed differently from the replicas that the catalog lists: remove the dead members that had them, "+
+			"and try again", d)
 	}
 	stored, err := file.Replace(info)
 	if err != nil {

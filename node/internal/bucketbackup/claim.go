@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -75,7 +76,7 @@ func checkCold(ctx context.Context, store *repo.Store, set catalog.BucketSetting
 		return checkColdDirectory(set)
 	}
 	if rule := expiry(ctx, store, traits); rule != "" {
-		return fmt.Errorf("%v, or use --keep-local all: %w", repo.Expiring(rule), catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%v, or use --keep-local all", repo.Expiring(rule))
 	}
 	if !set.Versioned && !set.AllowUnversioned {
 		return errUnversioned
@@ -86,7 +87,7 @@ func checkCold(ctx context.Context, store *repo.Store, set catalog.BucketSetting
 // rejection converts a bucket error into a catalog.ErrConflict that names this node. If the original error were wrapped, the
 // client would mistake it for an outage of the node.
 func (s *Service) rejection(err error) error {
-	return fmt.Errorf("node %s: %s: %w", s.Members.NameOf(s.Self), catalog.Text(explainTimeout(err)), catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "node %s: %v", s.Members.NameOf(s.Self), explainTimeout(err))
 }
 
 // checkUnclaimed returns an error if the bucket belongs to another cluster, or has no owner but already contains backups.
@@ -162,7 +163,7 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 			continue
 		}
 		if a.Err != nil {
-			a.Value.Error = catalog.Text(a.Err)
+			a.Value.Error = errmsg.Line(a.Err)
 		}
 		if a.Value.Error != "" {
 			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, a.Value.Error))
@@ -173,7 +174,7 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 	}
 	slices.Sort(failed)
 	if len(failed) > 0 {
-		return traits, fmt.Errorf("the bucket test failed, so nothing was changed: %s: %w", strings.Join(failed, "; "), catalog.ErrConflict)
+		return traits, errmsg.Errorf(catalog.ErrConflict, "the bucket test failed, so nothing was changed: %s", strings.Join(failed, "; "))
 	}
 	return traits, nil
 }
@@ -182,7 +183,7 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
 	traits, err := s.test(ctx, t)
 	if err != nil {
-		return peerapi.BucketTestResult{Error: catalog.Text(explainTimeout(err)), OtherDirectory: errors.Is(err, errOtherDirectory)}, nil
+		return peerapi.BucketTestResult{Error: errmsg.Line(explainTimeout(err)), OtherDirectory: errors.Is(err, errOtherDirectory)}, nil
 	}
 	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires, SameDisk: traits.SameDisk}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -124,10 +125,10 @@ func (s *Service) testDirectoryFromAllMembers(ctx context.Context, store *repo.S
 func checkColdDirectory(set catalog.BucketSettings) error {
 	switch {
 	case set.SameDisk:
-		return fmt.Errorf("%s is on the same disk as a node's data, so it cannot take cold files: use another disk, or --keep-local all: %w", set.URL, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%s is on the same disk as a node's data, so it cannot take cold files: use another disk, or --keep-local all", set.URL)
 	case !set.AllowUnversioned:
-		return fmt.Errorf("a directory keeps no deleted files, so an accidental deletion would destroy the only copy of a cold "+
-			"file: take snapshots of it, and add --allow-unversioned: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "a directory keeps no deleted files, so an accidental deletion would destroy the only copy of a cold "+
+			"file: take snapshots of it, and add --allow-unversioned")
 	}
 	return nil
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
@@ -60,7 +60,7 @@ func (s *Service) watchDirectory(ctx context.Context) {
 			continue
 		}
 		if len(s.Members.Others()) == 0 || time.Since(wantedSince) >= joinGrace {
-			reason := strings.TrimSuffix(catalog.Text(err), ": "+catalog.ErrConflict.Error())
+			reason := errmsg.Line(err)
 			s.unclaimed.Store(new("the cluster is not backing up to its --backup-dir: " + reason))
 		}
 		pause = min(max(2*pause, firstRetry), lastClaimRetry)
@@ -76,7 +76,7 @@ func (s *Service) claimDirectory(ctx context.Context) error {
 			return nil, nil
 		}
 		if err := s.checkDirectoryUnowned(ctx); err != nil {
-			return nil, fmt.Errorf("%s: %w", catalog.Text(explainTimeout(err)), catalog.ErrConflict)
+			return nil, errmsg.Errorf(catalog.ErrConflict, "%v", explainTimeout(err))
 		}
 		return s.testedCommandFor(ctx, api.SetBucketRequest{URL: s.ownDirectory()})
 	})

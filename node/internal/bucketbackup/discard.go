@@ -3,12 +3,12 @@ package bucketbackup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/node/internal/bucketbackup/savedcatalog"
 	"symkeep/raftfsm"
@@ -25,9 +25,9 @@ func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest)
 	case b.ReadOnly:
 		return st, s.rejection(repo.ErrNotBackingUp)
 	case !b.Chain.Keeps(r.Key):
-		return st, fmt.Errorf("%.80q is not a kept backup: use a name that `symkeep bucket status` lists as \"kept\": %w", r.Key, catalog.ErrNotFound)
+		return st, errmsg.Errorf(catalog.ErrNotFound, "%.80q is not a kept backup: use a name that `symkeep bucket status` lists as \"kept\"", r.Key)
 	case b.Backup.Key == "":
-		return st, fmt.Errorf("this cluster has no complete backup of its own yet: run `symkeep bucket backup` first: %w", catalog.ErrConflict)
+		return st, errmsg.Errorf(catalog.ErrConflict, "this cluster has no complete backup of its own yet: run `symkeep bucket backup` first")
 	}
 	audit.Describe(ctx, "discarded the kept backup %s", r.Key)
 	if err := s.deleteKept(ctx, r.Key); err != nil {

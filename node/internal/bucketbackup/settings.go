@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -21,8 +22,8 @@ import (
 
 const maxKeepLocal = 100 * 365 * 24 * time.Hour
 
-var errUnversioned = fmt.Errorf("versioning is not enabled on the bucket, so an accidental deletion would destroy the only "+
-	"copy of a cold file: enable versioning, or add --allow-unversioned: %w", catalog.ErrConflict)
+var errUnversioned = errmsg.Errorf(catalog.ErrConflict, "versioning is not enabled on the bucket, so an accidental deletion would destroy the only "+
+	"copy of a cold file: enable versioning, or add --allow-unversioned")
 
 // ShowBucket also works without a leader. Then the answer may be outdated.
 func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
@@ -135,7 +136,7 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	c := raftfsm.SetBucket{Number: old.Number, Settings: old.BucketSettings, At: s.Now().UTC()}
 	u, err := bucket.Parse(cmp.Or(r.URL, old.URL))
 	if err != nil {
-		return c, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
+		return c, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	if r.URL != "" && u.IsDirectory() {
 		if u, err = s.acceptDirectory(u); err != nil {
@@ -152,10 +153,10 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 	}
 	keep := *cmp.Or(r.KeepLocalMillis, &old.KeepLocalMillis)
 	if keep != 0 && (keep < 1000 || keep > maxKeepLocal.Milliseconds()) {
-		return c, fmt.Errorf("keep_local_ms %d: expected 0, or a duration between 1 second and 100 years: %w", keep, catalog.ErrInvalid)
+		return c, errmsg.Errorf(catalog.ErrInvalid, "keep_local_ms %d: expected 0, or a duration between 1 second and 100 years", keep)
 	}
 	if r.AllowUnversioned && keep == 0 && r.URL == "" && r.KeepLocalMillis == nil {
-		return c, fmt.Errorf("--allow-unversioned has no effect without cold files: add --keep-local: %w", catalog.ErrInvalid)
+		return c, errmsg.Errorf(catalog.ErrInvalid, "--allow-unversioned has no effect without cold files: add --keep-local")
 	}
 	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
 	c.Settings.RemovedDirectory = ""
@@ -270,9 +271,9 @@ func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketSta
 // checkUnneeded returns an error if the bucket has the only copy of a blob. The catalog checks that too, but counts dead holders.
 func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	if b.OnlyCopies > 0 {
-		return fmt.Errorf("the current bucket holds the only copy of %d blobs: run `symkeep bucket set --keep-local all`, and wait "+
+		return errmsg.Errorf(catalog.ErrConflict, "the current bucket holds the only copy of %d blobs: run `symkeep bucket set --keep-local all`, and wait "+
 			"until `symkeep bucket status` shows that the nodes have all blobs (unfinished pushes can delay this); if "+
-			"the bucket is permanently gone, see `symkeep bucket remove --lose-files`: %w", b.OnlyCopies, catalog.ErrConflict)
+			"the bucket is permanently gone, see `symkeep bucket remove --lose-files`", b.OnlyCopies)
 	}
 	if b.Blobs == 0 || !slices.ContainsFunc(s.Members.All(), func(m catalog.Member) bool { return !s.Cluster.Alive(m.ID) }) {
 		return nil
@@ -280,8 +281,8 @@ func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	for first := range 256 {
 		err := s.eachBlob(ctx, byte(first), func(row catalog.Blob) error {
 			if s.onlyInBucket(row) {
-				return fmt.Errorf("the current bucket holds the only copy of blob %s that is still reachable, because "+
-					"the nodes that store it are down: start or remove them first: %w", row.Digest, catalog.ErrConflict)
+				return errmsg.Errorf(catalog.ErrConflict, "the current bucket holds the only copy of blob %s that is still reachable, because "+
+					"the nodes that store it are down: start or remove them first", row.Digest)
 			}
 			return nil
 		})

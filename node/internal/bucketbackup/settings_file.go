@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/raftfsm"
 )
@@ -61,8 +62,8 @@ func (s *Service) TestWanted(ctx context.Context, checked raftfsm.SetBucket) (ra
 	case want.KeepLocalMillis > 0 && !want.AllowUnversioned && !c.Settings.Versioned:
 		return c, errUnversioned
 	case c.Chain != nil && c.Chain.DisplacedBy != "":
-		return c, fmt.Errorf("the bucket contains newer backups than this cluster has made: run `symkeep bucket set URL`, "+
-			"and then `symkeep bucket take-over`: %w", catalog.ErrConflict)
+		return c, errmsg.Errorf(catalog.ErrConflict, "the bucket contains newer backups than this cluster has made: run `symkeep bucket set URL`, "+
+			"and then `symkeep bucket take-over`")
 	}
 	return c, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -212,7 +213,7 @@ func (p *pushSearch) anyAfter(fsm *raftfsm.FSM, index uint64) bool {
 // errIfStopped returns an error with the reason and the remedy if the cluster is not backing up, and nil otherwise.
 func (s *Service) errIfStopped() error {
 	if state := s.notBackingUp(s.Catalog.Bucket()); state != nil {
-		return fmt.Errorf("%s: %w", state, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%s", state)
 	}
 	return nil
 }

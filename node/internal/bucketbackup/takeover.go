@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -41,8 +41,8 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, err
 	}
 	if dir := s.replacementDirectory(b); dir != "" {
-		return st, fmt.Errorf("this cluster reads the backup in %s, but this node's backup directory is %s: %s, then run `%s`: %w",
-			b.URL, dir, awaitCopiesAdvice, setDirectoryCommand(dir), catalog.ErrConflict)
+		return st, errmsg.Errorf(catalog.ErrConflict, "this cluster reads the backup in %s, but this node's backup directory is %s: %s, then run `%s`",
+			b.URL, dir, awaitCopiesAdvice, setDirectoryCommand(dir))
 	}
 	store, err := s.Link.Current()
 	if err != nil {
@@ -68,7 +68,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, s.rejection(err)
 	}
 	if !chain.Newest.Is(next.chainEnd) {
-		return st, fmt.Errorf("a new backup, %s, was saved during the take-over: run the command again: %w", chain.LastKey(), catalog.ErrConflict)
+		return st, errmsg.Errorf(catalog.ErrConflict, "a new backup, %s, was saved during the take-over: run the command again", chain.LastKey())
 	}
 	if slices.Contains(chain.Unreadable, repo.ObjectionKey) { // the new link ends only an objection that can be read
 		if err := store.WriteObjection(ctx, repo.Objection{}); err != nil {
@@ -98,8 +98,8 @@ func (s *Service) errOtherPackages(c *backupComparison) error {
 			"restore` (--despite-newer would continue without the extra packages)"
 	}
 	other := c.others[0]
-	return fmt.Errorf("the newer backup %s contains %s that this cluster never had (%s), so nothing was changed: %s: %w",
-		other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages), advice, catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "the newer backup %s contains %s that this cluster never had (%s), so nothing was changed: %s",
+		other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages), advice)
 }
 
 // A takeOverPlan says how this cluster would continue the history of a bucket.

@@ -3,13 +3,13 @@ package child
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 )
 
 // Limits of a child that reads the keys of a file. The largest log needs half of this memory.
@@ -34,7 +34,7 @@ func (r Runner) readKeys(ctx context.Context, k keysRequest) (dumps.Subject, err
 	case err != nil:
 		return dumps.Subject{}, err
 	case last.Subject == nil:
-		return dumps.Subject{}, fmt.Errorf("%s: %w", last.NoKeys, catalog.ErrInvalid)
+		return dumps.Subject{}, errmsg.Errorf(catalog.ErrInvalid, "%s", last.NoKeys)
 	}
 	return *last.Subject, nil
 }

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
@@ -82,7 +83,7 @@ func (r *KeyReader) keep(f upload.File, body io.Reader, command string, use func
 		return fmt.Errorf("%s: %w", f.Name, uploadError(err))
 	}
 	if size > api.MaxFindFile {
-		return fmt.Errorf("%s: the file exceeds the upload limit of %d bytes: run `symkeep %s FILE` to read it locally: %w", f.Name, api.MaxFindFile, command, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s: the file exceeds the upload limit of %d bytes: run `symkeep %s FILE` to read it locally", f.Name, api.MaxFindFile, command)
 	}
 	return use(dir, keysRequest{Path: path, Size: size, Name: f.Name})
 }
@@ -95,12 +96,12 @@ func (r *KeyReader) inSlot(ctx context.Context, slots chan struct{}, f keysReque
 	case slots <- struct{}{}: // only now, so that slow clients do not block others
 		defer func() { <-slots }()
 	case <-wait.Done():
-		return fmt.Errorf("%s: this node is busy reading %d other files: try another node, or try again later: %w", f.Name, maxReaders, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%s: this node is busy reading %d other files: try another node, or try again later", f.Name, maxReaders)
 	}
 	err := read()
 	if errors.Is(err, ErrDied) {
 		r.log.Warn("cannot read uploaded file", "file", f.Name, "bytes", f.Size, "err", err)
-		return fmt.Errorf("%s: the server cannot read this file: run `symkeep %s FILE` to read it locally: %w", f.Name, command, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s: the server cannot read this file: run `symkeep %s FILE` to read it locally", f.Name, command)
 	}
 	return err
 }
@@ -124,9 +125,9 @@ func (b *countedBody) Read(p []byte) (int, error) {
 func uploadError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: %w", err, catalog.ErrFull)
+		return errmsg.Errorf(catalog.ErrFull, "%v", err)
 	case errors.Is(err, catalog.ErrFull):
 		return err
 	}
-	return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable) // for example, the client has disconnected
+	return errmsg.Errorf(catalog.ErrUnavailable, "%v", err) // for example, the client has disconnected
 }

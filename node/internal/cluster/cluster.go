@@ -5,9 +5,9 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -48,7 +48,7 @@ func FindRow[T any](ctx context.Context, c Client, read func() (T, error)) (T, e
 	}
 	unsure := c.ConfirmComplete(ctx)
 	if row, err = read(); unsure != nil && errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("%v on this node, which may be out of date: %v: %w", err, unsure, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%v on this node, which may be out of date: %v", err, unsure)
 	}
 	return row, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -37,7 +38,7 @@ func ChangeSettings(ctx context.Context, c Client, fsm *raftfsm.FSM, section cat
 func BaseRevision(ctx context.Context, c Client, fsm *raftfsm.FSM, section catalog.Section) (catalog.Revision, error) {
 	seen := api.RevisionOf(ctx)
 	if seen != "" && seen.Section() != section {
-		return "", fmt.Errorf("revision %.60q: expected a revision of the %s settings: %w", seen, section, catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "revision %.60q: expected a revision of the %s settings", seen, section)
 	}
 	if err := c.ConfirmApplied(ctx); err != nil {
 		return "", err

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A KeyConfig has the flags of a node on which the cluster key depends.
@@ -50,9 +51,9 @@ func (c KeyConfig) Check() error {
 	if err != nil || key != nil || c.Insecure || c.Founds || !c.Secure && !c.Reachable() {
 		return err
 	}
-	return fmt.Errorf("this node needs the cluster key to join a cluster: "+
+	return errmsg.Errorf(catalog.ErrInvalid, "this node needs the cluster key to join a cluster: "+
 		"copy security/cluster.key from a member's data directory and pass it with --cluster-key-file; if the cluster has no key, "+
-		"use --insecure-cluster; to create a new cluster, use --new-cluster: %w", catalog.ErrInvalid)
+		"use --insecure-cluster; to create a new cluster, use --new-cluster")
 }
 
 // configuredKey returns the key that the configuration names, or nil if it names none.
@@ -62,7 +63,7 @@ func (c KeyConfig) configuredKey() (*nodeauth.Ring, error) {
 	if c.File != "" {
 		f, err := os.Open(c.File)
 		if err != nil {
-			return nil, fmt.Errorf("cluster-key-file: %v: %w", err, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "cluster-key-file: %v", err)
 		}
 		defer f.Close()
 		text, from = f, "cluster-key-file "+c.File
@@ -180,8 +181,8 @@ func (c KeyConfig) checkMember(keys *nodeauth.Keys, log *slog.Logger) error {
 			log.Info("ignoring --insecure-cluster because this cluster has a key")
 		}
 	case c.Reachable() && !c.Insecure:
-		return fmt.Errorf("peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key: if other members have a key, copy it to %s; "+
-			"if not, start the node with --insecure-cluster, then run `symkeep cluster secure`: %w", c.PeerAddr, c.GossipAddr, keys.Path(), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key: if other members have a key, copy it to %s; "+
+			"if not, start the node with --insecure-cluster, then run `symkeep cluster secure`", c.PeerAddr, c.GossipAddr, keys.Path())
 	case c.Secure || c.File != "" || c.Text != "":
 		log.Warn("ignoring --secure and --cluster-key-file because this node belongs to a cluster without a key: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())
 	case c.Reachable():

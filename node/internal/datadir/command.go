@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -65,8 +65,8 @@ func Quote(text string) string {
 func CorruptionAlarm(dataDir string, err error) string {
 	repair := "stop the node and run `" + Command(dataDir, "fsck --repair") + "`"
 	if errors.Is(err, raftfsm.ErrMiscounted) {
-		return catalog.Text(err) + "; no package is lost, but backups may fail: " + repair +
+		return errmsg.Line(err) + "; no package is lost, but backups may fail: " + repair +
 			"; in a cluster, do that on all members at once if all report this, and otherwise replace this node"
 	}
-	return catalog.Text(err) + "; this node cannot save backups: " + repair + ", which repairs a single server or says what to do"
+	return errmsg.Line(err) + "; this node cannot save backups: " + repair + ", which repairs a single server or says what to do"
 }

@@ -19,6 +19,7 @@ import (
 	"uuid"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/acl"
 	"symkeep/internal/sys/durable"
 )
@@ -51,7 +52,7 @@ func Open(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, RestoringFile)); err == nil {
-		return nil, fmt.Errorf("data directory %s contains an unfinished restore: run the same restore again, or empty the directory: %w", dir, catalog.ErrConflict)
+		return nil, errmsg.Errorf(catalog.ErrConflict, "data directory %s contains an unfinished restore: run the same restore again, or empty the directory", dir)
 	}
 	node, err := ReadNode(dir)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -79,7 +80,7 @@ func OpenUsed(dir string) (*Identity, error) {
 	}
 	id, err := Open(dir)
 	if err == nil && id.Cluster == "" {
-		err = fmt.Errorf("data directory %s: its node has never been in a cluster: %w", dir, catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "data directory %s: its node has never been in a cluster", dir)
 	}
 	return id, err
 }
@@ -88,7 +89,7 @@ func OpenUsed(dir string) (*Identity, error) {
 func ReadNode(dir string) (catalog.NodeID, error) {
 	id, err := readID(dir, nodeFile)
 	if id == "" && err == nil {
-		err = fmt.Errorf("data directory %s: contains no node-id: set --data-dir to a node's data directory: %w", dir, catalog.ErrNotFound)
+		err = errmsg.Errorf(catalog.ErrNotFound, "data directory %s: contains no node-id: set --data-dir to a node's data directory", dir)
 	}
 	return catalog.NodeID(id), err
 }
@@ -114,8 +115,8 @@ func Write(dir string, node catalog.NodeID, cluster catalog.ClusterID) error {
 // one already.
 func (id *Identity) SetCluster(c catalog.ClusterID) error {
 	if id.Cluster != "" && id.Cluster != c {
-		return fmt.Errorf("data directory %s belongs to cluster %s, but the node was told to join %s: use another directory: %w",
-			id.dir, id.Cluster, c, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "data directory %s belongs to cluster %s, but the node was told to join %s: use another directory",
+			id.dir, id.Cluster, c)
 	}
 	if err := writeLine(id.dir, clusterFile, string(c)); err != nil {
 		return err
@@ -157,8 +158,8 @@ func CheckDiverged(dir string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("data directory %s: its catalog differs from the cluster's catalog (%.500s): save a copy of the directory, then empty it and start the node with --join: %w",
-		dir, strings.TrimSpace(string(b)), catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "data directory %s: its catalog differs from the cluster's catalog (%.500s): save a copy of the directory, then empty it and start the node with --join",
+		dir, strings.TrimSpace(string(b)))
 }
 
 // readID returns the UUID in a file, empty if the file does not exist.

@@ -3,7 +3,6 @@ package notifications
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/mail"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -73,7 +73,7 @@ func CheckAddresses(list []string) error {
 		if strings.Contains(a, ";") {
 			advice = "separate recipients with commas, not semicolons"
 		}
-		bad = append(bad, fmt.Errorf("%q is not an email address: %s: %w", a, advice, catalog.ErrInvalid))
+		bad = append(bad, errmsg.Errorf(catalog.ErrInvalid, "%q is not an email address: %s", a, advice))
 	}
 	return errors.Join(bad...)
 }

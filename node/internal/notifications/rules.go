@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -54,7 +55,7 @@ func (s *Service) RemoveNotifyRule(ctx context.Context, r api.RemoveNotifyRuleRe
 	return s.changeNotifyRules(ctx, func(rules []catalog.NotifyRule) ([]catalog.NotifyRule, error) {
 		rest := slices.DeleteFunc(slices.Clone(rules), func(o catalog.NotifyRule) bool { return o.Name == r.Name })
 		if len(rest) == len(rules) {
-			return nil, fmt.Errorf("notification rule %.64q: no such rule: %w", r.Name, catalog.ErrNotFound)
+			return nil, errmsg.Errorf(catalog.ErrNotFound, "notification rule %.64q: no such rule", r.Name)
 		}
 		return rest, nil
 	})
@@ -77,7 +78,7 @@ func (s *Service) changeNotifyRules(ctx context.Context, change func([]catalog.N
 // CompleteRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
 func CompleteRule(r *catalog.NotifyRule) error {
 	if len(r.To) == 0 {
-		return fmt.Errorf("no target: specify email addresses, author, pusher, webhook URL, github or gitlab: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "no target: specify email addresses, author, pusher, webhook URL, github or gitlab")
 	}
 	if len(r.On) == 0 {
 		r.On = []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed, catalog.OutcomeStuck}
@@ -99,7 +100,7 @@ func CompleteRule(r *catalog.NotifyRule) error {
 			return err
 		}
 		if strings.Contains(hook, notify.SecretInURL) && r.Secret == "" {
-			return fmt.Errorf("webhook: its URL contains %s, but the rule has no secret: %w", notify.SecretInURL, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "webhook: its URL contains %s, but the rule has no secret", notify.SecretInURL)
 		}
 	}
 	if r.API != "" {
@@ -113,7 +114,7 @@ func CompleteRule(r *catalog.NotifyRule) error {
 	if err := CheckAddresses(r.Addresses()); err != nil || r.Mails() {
 		return err
 	}
-	return fmt.Errorf("unknown target in %.80q: specify email addresses, author, pusher, webhook URL, github or gitlab: %w", r.Targets(), catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "unknown target in %.80q: specify email addresses, author, pusher, webhook URL, github or gitlab", r.Targets())
 }
 
 // checkTarget returns an error if requests cannot be sent to the URL, or if they would send a secret to another host without
@@ -121,10 +122,10 @@ func CompleteRule(r *catalog.NotifyRule) error {
 func checkTarget(what, rawURL string, secret bool) error {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Host == "" || u.User != nil || u.Fragment != "" || u.Scheme != "https" && u.Scheme != "http" {
-		return fmt.Errorf("%s: expected a URL such as https://chat.example.org/hook, without credentials: %w", what, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s: expected a URL such as https://chat.example.org/hook, without credentials", what)
 	}
 	if secret && u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return fmt.Errorf("%s at %s: requests contain a secret, so the URL must use https: %w", what, u.Host, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s at %s: requests contain a secret, so the URL must use https", what, u.Host)
 	}
 	return nil
 }

@@ -3,12 +3,12 @@ package packages
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/raftfsm"
 )
@@ -87,17 +87,17 @@ func (s *Service) packagesOfCommit(r api.PinCommitRequest) ([]catalog.Package, e
 		return !p.State.Live() || p.Unpinned || p.IsPullRequest() || !p.IsFromCommit(r.Commit)
 	})
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%.80s %.80s has no package from commit %.80q, apart from deleted and unpinned ones and pull requests; "+
-			"`symkeep release check` names the commits that you can add: %w", r.Product, r.Version, r.Commit, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "%.80s %.80s has no package from commit %.80q, apart from deleted and unpinned ones and pull requests; "+
+			"`symkeep release check` names the commits that you can add", r.Product, r.Version, r.Commit)
 	}
 	longest := slices.MaxFunc(found, func(a, b catalog.Package) int { return len(a.Commit()) - len(b.Commit()) })
 	if slices.ContainsFunc(found, func(p catalog.Package) bool { return !p.IsFromCommit(longest.Commit()) }) {
-		return nil, fmt.Errorf("%.80q matches several commits of this version; pass more digits: %w", r.Commit, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "%.80q matches several commits of this version; pass more digits", r.Commit)
 	}
 	release, err := s.fsm.Pins(s.fsm.Settings()).Release(longest)
 	if err == nil && !release.IsPinned() {
-		err = fmt.Errorf("%s %s is not a pinned release, so all its commits count; to pin it, run `symkeep package pin %s`: %w",
-			r.Product, r.Version, render.CommandLine(r.Product, r.Version), catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "%s %s is not a pinned release, so all its commits count; to pin it, run `symkeep package pin %s`",
+			r.Product, r.Version, render.CommandLine(r.Product, r.Version))
 	}
 	return found, err
 }

@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/members"
 )
 
@@ -29,7 +30,7 @@ func (r *Reporter) AuditLog(ctx context.Context, q api.AuditQuery) (api.AuditPag
 	}) {
 		switch {
 		case a.Err != nil:
-			page.Unasked[a.Member.Name] = catalog.Text(a.Err)
+			page.Unasked[a.Member.Name] = errmsg.Line(a.Err)
 		case slices.ContainsFunc(a.Value, isTooNew):
 			page.Unasked[a.Member.Name] = "its version of symkeep can only list its newest entries"
 		}

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
@@ -33,7 +34,7 @@ func (r *Reporter) CheckCluster(ctx context.Context) (api.CheckReport, error) {
 	c := r.leader.Raft()
 	if c == nil {
 		if refusal := r.cfg.Membership.Refused(); refusal != nil {
-			return api.CheckReport{}, fmt.Errorf("this node has not joined its cluster: %v: %w", refusal, catalog.ErrUnavailable)
+			return api.CheckReport{}, errmsg.Errorf(catalog.ErrUnavailable, "this node has not joined its cluster: %v", refusal)
 		}
 		return api.CheckReport{}, leader.ErrNoCluster
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
@@ -109,7 +110,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 	}) {
 		if a.Err != nil {
 			unasked[a.Member.Name] = a.Err.Error()
-			errs = append(errs, fmt.Errorf("cannot start the scrub on node %s: %v: %w", a.Member.Name, a.Err, catalog.ErrUnavailable))
+			errs = append(errs, errmsg.Errorf(catalog.ErrUnavailable, "cannot start the scrub on node %s: %v", a.Member.Name, a.Err))
 		}
 	}
 	if len(errs) == len(told) {
@@ -122,7 +123,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 func (r *Reporter) scrubTargets(req api.ReplRequest) ([]catalog.Member, error) {
 	switch {
 	case !req.Scrub && len(req.Nodes) > 0:
-		return nil, fmt.Errorf("nodes %q: nodes can only be specified for a scrub; rates, the delay and pausing apply to the whole cluster: %w", req.Nodes, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "nodes %q: nodes can only be specified for a scrub; rates, the delay and pausing apply to the whole cluster", req.Nodes)
 	case !req.Scrub:
 		return nil, nil
 	case len(req.Nodes) == 0:

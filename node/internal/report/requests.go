@@ -3,13 +3,13 @@ package report
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/serve/requestlog"
 	"symkeep/node/internal/cluster/members"
 )
@@ -28,7 +28,7 @@ func (r *Reporter) WatchRequests(ctx context.Context, from netip.Addr, test stri
 		case m.ID == r.self:
 			return r.OwnRequests(from, test), nil
 		case !r.members.Alive(m.ID):
-			return nil, fmt.Errorf("node %s is dead: %w", m.Name, catalog.ErrUnavailable)
+			return nil, errmsg.Errorf(catalog.ErrUnavailable, "node %s is dead", m.Name)
 		}
 		return r.cfg.Peers.DebuggerRequests(ctx, r.members.AddrOf(m), from, test)
 	}) {

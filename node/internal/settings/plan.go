@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/yamlfile"
 	"symkeep/raftfsm"
@@ -64,14 +65,14 @@ func (s *Service) plan(ctx context.Context, text string) (*plan, error) {
 func parse(text string) (f file, lines yamlfile.Lines, err error) {
 	doc, err := yamlfile.Parse([]byte(text))
 	if err != nil {
-		return f, nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+		return f, nil, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 	}
 	lines, problems := yamlfile.Decode(doc, &f)
 	if len(problems) > 0 {
 		return f, nil, problemsError(problems)
 	}
 	if f == (file{}) {
-		return f, nil, fmt.Errorf("the file contains no settings; `symkeep settings show` prints a template: %w", catalog.ErrInvalid)
+		return f, nil, errmsg.Errorf(catalog.ErrInvalid, "the file contains no settings; `symkeep settings show` prints a template")
 	}
 	return f, lines, nil
 }
@@ -83,7 +84,7 @@ func problemsError(problems []yamlfile.Problem) error {
 	for _, problem := range problems[:min(len(problems), maxListed)] {
 		fmt.Fprintf(&b, "line %d: %s\n", problem.Line, problem.Text)
 	}
-	return fmt.Errorf("%snothing was changed, because the file has %s: %w", b.String(), render.Count(len(problems), "problem"), catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "%snothing was changed, because the file has %s", b.String(), render.Count(len(problems), "problem"))
 }
 
 func (p *planner) result() error {
@@ -112,7 +113,7 @@ var kindsOfError = strings.NewReplacer(": "+catalog.ErrInvalid.Error()+"\n", "\n
 
 // message returns the text of an error without the words that only say which kind it is.
 func message(err error) string {
-	text := kindsOfError.Replace(catalog.Text(err) + "\n")
+	text := kindsOfError.Replace(errmsg.Line(err) + "\n")
 	return strings.TrimPrefix(strings.TrimSpace(text), "settings: ")
 }
 

@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/bucketbackup"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/packages/retention"
@@ -122,8 +123,8 @@ func (s *Service) ApplySettings(ctx context.Context, r api.SettingsRequest) (api
 // prepare makes the last checks of a plan that is about to be committed. The bucket comes last, because its test claims it.
 func (s *Service) prepare(ctx context.Context, p *plan, r api.SettingsRequest) (err error) {
 	if p.NeedConfirmation() && !r.Confirmed {
-		return fmt.Errorf("nothing was changed, because the file has effects that need a confirmation: "+
-			"review them with `symkeep settings apply --dry-run`, and add --yes: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "nothing was changed, because the file has effects that need a confirmation: "+
+			"review them with `symkeep settings apply --dry-run`, and add --yes")
 	}
 	if p.command.Bucket == nil {
 		return nil

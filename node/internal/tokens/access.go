@@ -3,12 +3,12 @@ package tokens
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -88,7 +88,7 @@ func readAccess(name, text string, closed *bool) error {
 	case api.AccessOpen, api.AccessToken:
 		*closed = text == api.AccessToken
 	default:
-		return fmt.Errorf("access: %s is %.40q, expected %s or %s: %w", name, text, api.AccessOpen, api.AccessToken, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "access: %s is %.40q, expected %s or %s", name, text, api.AccessOpen, api.AccessToken)
 	}
 	return nil
 }
@@ -99,15 +99,15 @@ func (r *Registry) checkEffective(old, next catalog.Access) error {
 	if !hasGap(next) || hasGap(old) || r.localOnly() {
 		return nil
 	}
-	return fmt.Errorf("access: a token for debuggers protects nothing while the API is open, because it serves the same files: "+
-		"use `--api token --debuggers token`, or `--api open --debuggers open`: %w", catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "access: a token for debuggers protects nothing while the API is open, because it serves the same files: "+
+		"use `--api token --debuggers token`, or `--api open --debuggers open`")
 }
 
 // checkOperator returns an error if no operator has a valid token.
 func (r *Registry) checkOperator() error {
 	tokens, err := r.cfg.Catalog.Tokens()
 	if err == nil && CountOperators(tokens, fault.Now()) == 0 {
-		err = fmt.Errorf("access: no operator has a token, so this would lock everyone out; first create one with `symkeep token create --role operator LABEL`: %w", catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "access: no operator has a token, so this would lock everyone out; first create one with `symkeep token create --role operator LABEL`")
 	}
 	return err
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"time"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -67,7 +67,7 @@ func (b Browsers) OpenSession(cookie string) (access.Session, error) {
 	return access.Session{}, errNoSuchSession
 }
 
-var errNoSuchSession = fmt.Errorf("session: %w", catalog.ErrNotFound)
+var errNoSuchSession = errmsg.Errorf(catalog.ErrNotFound, "session")
 
 // hashesWith returns the hashes of the present and revoked tokens that begin with a prefix.
 func (r *Registry) hashesWith(prefix []byte) ([]catalog.Digest, error) {
@@ -100,7 +100,7 @@ func (r *Registry) checkSession(s access.Session) error {
 // contains, so the session first gets a row. That row has already expired, and no secret has its hash.
 func (r *Registry) recordLogout(ctx context.Context, session catalog.Digest, t catalog.Token) error {
 	if !r.logouts.Allow() {
-		return fmt.Errorf("the limit of %d logouts per minute has been reached: %w", logoutsPerMinute, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "the limit of %d logouts per minute has been reached", logoutsPerMinute)
 	}
 	row := catalog.Token{
 		Hash: session, Label: t.Label, Grant: catalog.Grant{Role: catalog.RoleReader}, Created: t.Created, Expires: t.Created,

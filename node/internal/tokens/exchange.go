@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // ExchangeToken returns a token for a CI job or a person if a rule allows it. The error wraps api.ErrRefused if no rule does, or if the
@@ -18,7 +19,7 @@ import (
 func (r *Registry) ExchangeToken(ctx context.Context, req api.ExchangeRequest) (api.ExchangeResponse, error) {
 	issuer, err := oidc.IssuerOf(req.IDToken)
 	if err != nil {
-		return api.ExchangeResponse{}, fmt.Errorf("%w: %w", err, api.ErrRefused)
+		return api.ExchangeResponse{}, errmsg.Errorf(api.ErrRefused, "%w", err)
 	}
 	claimed := oidc.UnverifiedClaims(req.IDToken)
 	login := describeLogin(issuer, claimed, claimed.IsPerson() || r.cfg.SignIn.Pending(req.IDToken) != nil)
@@ -36,7 +37,7 @@ func (r *Registry) ExchangeToken(ctx context.Context, req api.ExchangeRequest) (
 		return api.ExchangeResponse{}, err
 	case err != nil:
 		r.cfg.Logger.Info("login rejected", "issuer", issuer, "err", err)
-		return api.ExchangeResponse{}, fmt.Errorf("%w: %w", err, api.ErrRefused)
+		return api.ExchangeResponse{}, errmsg.Errorf(api.ErrRefused, "%w", err)
 	}
 	token, err := r.jobToken(ctx, issuer, who, grant)
 	login.Token = token.ID
@@ -57,7 +58,7 @@ func describeLogin(issuer string, claims oidc.Claims, isPerson bool) audit.Login
 func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Grant, holder, error) {
 	rules, err := r.cfg.Catalog.JobRules()
 	if err != nil {
-		return catalog.Grant{}, holder{}, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return catalog.Grant{}, holder{}, errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	claims, rules, err := r.verifier.VerifyForRules(ctx, rules, issuer, token)
 	if err != nil {
@@ -90,7 +91,7 @@ func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Gra
 	}
 	*who.owner = who.owner.WithNames(claims.Names()...)
 	if err := r.reviewTokens(ctx, *who.owner, oidc.LostRules(rules, issuer, claims, incomplete != nil)); err != nil {
-		return catalog.Grant{}, who, fmt.Errorf("cannot check your tokens; try again: %s: %w", catalog.Text(err), catalog.ErrUnavailable)
+		return catalog.Grant{}, who, errmsg.Errorf(catalog.ErrUnavailable, "cannot check your tokens; try again: %v", err)
 	}
 	return grant, who, refusal
 }

@@ -3,10 +3,10 @@ package tokens
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync/atomic"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A Gate has what the public server needs to check a request's token. It implements gate.Catalog.
@@ -28,7 +28,7 @@ func (g *Gate) Access() (catalog.Access, error) {
 		return fsm.Access(), nil
 	}
 	if _, err := fsm.Member(g.Self); err != nil {
-		return catalog.Access{}, cmp.Or(g.Excluded(), fmt.Errorf("node %s has not loaded the cluster's catalog yet: %w", g.Name, catalog.ErrUnavailable))
+		return catalog.Access{}, cmp.Or(g.Excluded(), errmsg.Errorf(catalog.ErrUnavailable, "node %s has not loaded the cluster's catalog yet", g.Name))
 	}
 	g.enrolled.Store(true)
 	return fsm.Access(), nil

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 )
 
@@ -138,7 +139,7 @@ func (j *jobTokens) countNew() error {
 		j.minute, j.count = now, 0
 	}
 	if j.count >= jobTokensMinute {
-		return fmt.Errorf("the limit of %d logins per minute has been reached; try again in a minute: %w", j.count, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "the limit of %d logins per minute has been reached; try again in a minute", j.count)
 	}
 	j.count++
 	return nil

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
@@ -96,15 +97,15 @@ func (r *Registry) CreatePersonalToken(ctx context.Context, req api.PersonalToke
 func (a account) check(req api.PersonalTokenRequest, valid int) error {
 	switch {
 	case a.allowance.Lifetime == 0:
-		return fmt.Errorf("you are not allowed to create tokens; an operator can allow it with `symkeep cluster trust add --personal-tokens`: %w", api.ErrRefused)
+		return errmsg.Errorf(api.ErrRefused, "you are not allowed to create tokens; an operator can allow it with `symkeep cluster trust add --personal-tokens`")
 	case req.Name == "":
-		return fmt.Errorf("the name is empty; say where you will use the token, such as laptop: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the name is empty; say where you will use the token, such as laptop")
 	case req.Lifetime > a.allowance.Lifetime.Milliseconds():
-		return fmt.Errorf("your tokens can be valid for at most %s: %w", render.Duration(a.allowance.Lifetime), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "your tokens can be valid for at most %s", render.Duration(a.allowance.Lifetime))
 	case valid >= maxTokensOfPerson:
-		return fmt.Errorf("you already have %d tokens; revoke one first: %w", valid, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "you already have %d tokens; revoke one first", valid)
 	case a.others+valid >= maxPersonalTokens:
-		return fmt.Errorf("the cluster has reached its limit of %d personal tokens; ask an operator to revoke unused ones: %w", maxPersonalTokens, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "the cluster has reached its limit of %d personal tokens; ask an operator to revoke unused ones", maxPersonalTokens)
 	}
 	return catalog.CheckText("name", req.Name, maxTokenName)
 }
@@ -117,7 +118,7 @@ func (r *Registry) RevokePersonalToken(ctx context.Context, req api.RevokePerson
 	}
 	i := slices.IndexFunc(a.tokens, func(t catalog.Token) bool { return t.ID() == req.ID })
 	if i < 0 {
-		return api.Token{}, fmt.Errorf("you have no token with this ID: %w", catalog.ErrNotFound)
+		return api.Token{}, errmsg.Errorf(catalog.ErrNotFound, "you have no token with this ID")
 	}
 	return api.NewToken(a.tokens[i], fault.Now()), r.revoke(ctx, a.tokens[i:i+1])
 }
@@ -137,7 +138,7 @@ func (r *Registry) revokeOwner(ctx context.Context, name string) (api.RevokeResp
 			}
 		}
 		if len(people) == 0 {
-			return api.RevokeResponse{}, fmt.Errorf("no token belongs to %.130q; see `symkeep token list`: %w", name, catalog.ErrNotFound)
+			return api.RevokeResponse{}, errmsg.Errorf(catalog.ErrNotFound, "no token belongs to %.130q; see `symkeep token list`", name)
 		}
 		theirs := slices.DeleteFunc(slices.Clone(all), func(t catalog.Token) bool { return t.Owner == nil || !people[t.Owner.ID] })
 		if len(theirs) == 0 {

@@ -8,7 +8,6 @@ package tokens
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -84,7 +84,7 @@ func (r *Registry) Token(hash catalog.Digest) (catalog.Token, error) {
 		t, err = r.cfg.Catalog.Token(hash)
 	}
 	if err == nil && past.includes(t) {
-		return catalog.Token{}, fmt.Errorf("token: %w", catalog.ErrNotFound)
+		return catalog.Token{}, errmsg.Errorf(catalog.ErrNotFound, "token")
 	}
 	if err == nil && !t.Expired(fault.Now()) {
 		r.uses.record(hash, fault.Now().UTC().Truncate(time.Second))

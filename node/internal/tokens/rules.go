@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -49,7 +50,7 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 		return api.JobRule{}, err
 	}
 	if req.Replace && rule.Label == "" {
-		return api.JobRule{}, fmt.Errorf("--replace needs the label of the rule to replace: %w", catalog.ErrInvalid)
+		return api.JobRule{}, errmsg.Errorf(catalog.ErrInvalid, "--replace needs the label of the rule to replace")
 	}
 	unreachable, err := r.ProbeIssuer(ctx, oidc.SignerOf(rule))
 	if err != nil {
@@ -61,8 +62,8 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 		namesakes = othersWithLabel(rules, rule.Label, id)
 		isRepeated := rules[id].Label == rule.Label
 		if len(namesakes) > 0 && !req.Replace && !isRepeated {
-			return nil, fmt.Errorf("a different trust rule (%s) already has the label %q, and would still admit its logins; "+
-				"add --replace to remove it, or choose another label to keep both: %w", strings.Join(namesakes, ", "), rule.Label, catalog.ErrConflict)
+			return nil, errmsg.Errorf(catalog.ErrConflict, "a different trust rule (%s) already has the label %q, and would still admit its logins; "+
+				"add --replace to remove it, or choose another label to keep both", strings.Join(namesakes, ", "), rule.Label)
 		}
 		return raftfsm.PutJobRule{ID: id, Rule: rule}, nil
 	})
@@ -110,7 +111,7 @@ func NewJobRule(ctx context.Context, req api.JobRule) (catalog.JobRule, error) {
 func (r *Registry) ProbeIssuer(ctx context.Context, signer oidc.Signer) (warning string, err error) {
 	err = r.verifier.Probe(ctx, signer)
 	if errors.Is(err, catalog.ErrUnavailable) {
-		return catalog.Text(err), nil
+		return errmsg.Line(err), nil
 	}
 	return "", err
 }
@@ -215,9 +216,9 @@ func findRule(rules map[string]catalog.JobRule, name string) (string, error) {
 	labelled := othersWithLabel(rules, name, "")
 	switch len(labelled) {
 	case 0:
-		return "", fmt.Errorf("trust rule %.64q: no rule has this ID or label; see `symkeep cluster trust list`: %w", name, catalog.ErrNotFound)
+		return "", errmsg.Errorf(catalog.ErrNotFound, "trust rule %.64q: no rule has this ID or label; see `symkeep cluster trust list`", name)
 	case 1:
 		return labelled[0], nil
 	}
-	return "", fmt.Errorf("%d trust rules have the label %.64q; specify one of their IDs: %s: %w", len(labelled), name, strings.Join(labelled, ", "), catalog.ErrConflict)
+	return "", errmsg.Errorf(catalog.ErrConflict, "%d trust rules have the label %.64q; specify one of their IDs: %s", len(labelled), name, strings.Join(labelled, ", "))
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
@@ -33,7 +34,7 @@ func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.T
 func (r *Registry) labelWarnings(created api.Token) []string {
 	all, err := r.cfg.Catalog.Tokens()
 	if err != nil { // the secret must still reach the caller
-		return []string{"cannot check whether the label is already in use: " + catalog.Text(err)}
+		return []string{"cannot check whether the label is already in use: " + errmsg.Line(err)}
 	}
 	var ids []string
 	for _, t := range all {
@@ -62,9 +63,9 @@ func (r *Registry) createToken(ctx context.Context, t catalog.Token, lifetimeMil
 	t.Creator, t.Created = access.CallerOf(ctx).Origin.String(), now
 	switch {
 	case t.Label == "":
-		return api.TokenResponse{}, fmt.Errorf("token: the label is empty; use a label that identifies who will use the token: %w", catalog.ErrInvalid)
+		return api.TokenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "token: the label is empty; use a label that identifies who will use the token")
 	case lifetimeMillis < 0 || lifetimeMillis > math.MaxInt64/int64(time.Millisecond):
-		return api.TokenResponse{}, fmt.Errorf("token %q: lifetime of %d ms, expected 0 or more: %w", t.Label, lifetimeMillis, catalog.ErrInvalid)
+		return api.TokenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "token %q: lifetime of %d ms, expected 0 or more", t.Label, lifetimeMillis)
 	case lifetimeMillis > 0:
 		t.Expires = now.Add(time.Duration(lifetimeMillis) * time.Millisecond)
 	}
@@ -115,13 +116,13 @@ func (r *Registry) RevokeTokens(ctx context.Context, req api.RevokeRequest) (api
 		return api.RevokeResponse{}, err
 	}
 	if req.Owner != "" && len(req.Tokens) > 0 {
-		return api.RevokeResponse{}, fmt.Errorf("specify either tokens or an owner: %w", catalog.ErrInvalid)
+		return api.RevokeResponse{}, errmsg.Errorf(catalog.ErrInvalid, "specify either tokens or an owner")
 	}
 	if req.Owner != "" {
 		return r.revokeOwner(ctx, strings.TrimSpace(req.Owner))
 	}
 	if k := len(req.Tokens); k == 0 || k > tokensAtOnce {
-		return api.RevokeResponse{}, fmt.Errorf("%d tokens to revoke, expected 1 to %d IDs or labels: %w", k, tokensAtOnce, catalog.ErrInvalid)
+		return api.RevokeResponse{}, errmsg.Errorf(catalog.ErrInvalid, "%d tokens to revoke, expected 1 to %d IDs or labels", k, tokensAtOnce)
 	}
 	all, err := r.cfg.Catalog.Tokens()
 	if err != nil {
@@ -172,9 +173,9 @@ func (r *Registry) TokenScope(ctx context.Context, name string) (catalog.Scope, 
 	t, err := tokenNamed(all, name, fault.Now())
 	switch {
 	case err != nil:
-		return catalog.Scope{}, fmt.Errorf("%s: %w", catalog.Text(err), catalog.ErrInvalid)
+		return catalog.Scope{}, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	case t.Expired(fault.Now()):
-		return catalog.Scope{}, fmt.Errorf("token %s (%s) has expired and no longer grants any access; create a new one: %w", t.ID(), t.Label, catalog.ErrConflict)
+		return catalog.Scope{}, errmsg.Errorf(catalog.ErrConflict, "token %s (%s) has expired and no longer grants any access; create a new one", t.ID(), t.Label)
 	}
 	t, err = r.withRules(t)
 	if r.cfg.Catalog.Access().ClosesDebuggerSources() {
@@ -202,7 +203,7 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	}
 	switch len(valid) {
 	case 0:
-		return catalog.Token{}, fmt.Errorf("token %.130q: no token has this ID or label; see `symkeep token list`: %w", name, catalog.ErrNotFound)
+		return catalog.Token{}, errmsg.Errorf(catalog.ErrNotFound, "token %.130q: no token has this ID or label; see `symkeep token list`", name)
 	case 1:
 		return valid[0], nil
 	}
@@ -210,7 +211,7 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	for _, t := range valid[:min(len(valid), 5)] {
 		ids = append(ids, t.ID())
 	}
-	return catalog.Token{}, fmt.Errorf("token %q: %d tokens have this label; specify an ID, such as %s: %w", name, len(valid), strings.Join(ids, ", "), catalog.ErrConflict)
+	return catalog.Token{}, errmsg.Errorf(catalog.ErrConflict, "token %q: %d tokens have this label; specify an ID, such as %s", name, len(valid), strings.Join(ids, ", "))
 }
 
 // CountOperators counts the valid tokens of operators.

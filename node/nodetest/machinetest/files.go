@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
@@ -124,7 +125,7 @@ func (m *Machine) Download(f File) error {
 		return err
 	}
 	if !ok {
-		return fmt.Errorf("no package has the key of %s: %w", f.Name, catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "no package has the key of %s", f.Name)
 	}
 	blob, err := m.Blobs.Replicator.Open(m.T.Context(), found.Digest)
 	if err != nil {

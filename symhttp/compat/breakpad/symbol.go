@@ -6,13 +6,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"path"
 	"strings"
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/breakpad"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
@@ -42,7 +42,7 @@ func parseCompletion(body []byte) (symbol, error) {
 	}
 	s := symbol{name: fields["debug_file"], id: fields["debug_id"], kind: strings.ToUpper(fields["symbol_upload_type"])}
 	if s.name == "" {
-		return symbol{}, fmt.Errorf("debug_file is missing from the request body: %w", catalog.ErrInvalid)
+		return symbol{}, errmsg.Errorf(catalog.ErrInvalid, "debug_file is missing from the request body")
 	}
 	if s.kind == "BREAKPAD" {
 		s.kind = ""
@@ -70,7 +70,7 @@ func (s *symbol) checkID() error {
 	if s.id == "" || s.moduleID == "" || compact(s.id) == compact(s.moduleID) {
 		return nil
 	}
-	return fmt.Errorf("the ID in the request (%.80q) does not match the file's MODULE record (%.80q): %w", s.id, s.moduleID, catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "the ID in the request (%.80q) does not match the file's MODULE record (%.80q)", s.id, s.moduleID)
 }
 
 // fileName returns the name of the file in the package. Clients send the name of the module, but debuggers request a PDB under its

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )
@@ -51,7 +52,7 @@ func keyOf(grant string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]by
 func (h handlers) put(rq *symhttp.Request, product string) error {
 	key := rq.Args[1]
 	if keyOf(rq.Query("key")) != key {
-		return fmt.Errorf("invalid upload URL: use the URL returned by uploads:create, including its query string: %w", api.ErrRefused)
+		return errmsg.Errorf(api.ErrRefused, "invalid upload URL: use the URL returned by uploads:create, including its query string")
 	}
 	p, err := h.find(rq, product, key)
 	if err != nil {
@@ -68,7 +69,7 @@ func (h handlers) put(rq *symhttp.Request, product string) error {
 func (h handlers) complete(rq *symhttp.Request, product string) error {
 	key, ok := strings.CutSuffix(rq.Args[1], ":complete")
 	if !ok {
-		return fmt.Errorf("the path must end with :complete: %w", catalog.ErrNotFound)
+		return errmsg.Errorf(catalog.ErrNotFound, "the path must end with :complete")
 	}
 	body, err := rq.ReadBody(maxCompletion)
 	if err != nil {
@@ -100,7 +101,7 @@ func (h handlers) find(rq *symhttp.Request, product, key string) (catalog.Packag
 	defer cancel()
 	p, err := h.node.FindUpload(ctx, product, key)
 	if errors.Is(err, catalog.ErrNotFound) || p.State == catalog.StateExpired {
-		err = fmt.Errorf("the upload has expired or was never started: upload the file again: %w", catalog.ErrNotFound)
+		err = errmsg.Errorf(catalog.ErrNotFound, "the upload has expired or was never started: upload the file again")
 	}
 	return p, err
 }

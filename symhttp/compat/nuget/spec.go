@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/textfile"
@@ -47,15 +48,15 @@ func findSpec(ctx context.Context, archive *io.SectionReader) (spec, error) {
 	})
 	switch {
 	case err == nil:
-		return spec{}, fmt.Errorf("the package has no .nuspec file in its root directory: create the package with `dotnet pack`: %w", catalog.ErrInvalid)
+		return spec{}, errmsg.Errorf(catalog.ErrInvalid, "the package has no .nuspec file in its root directory: create the package with `dotnet pack`")
 	case container.Faulty(err):
-		return spec{}, fmt.Errorf("cannot read the package: rebuild it: %v: %w", err, catalog.ErrInvalid)
+		return spec{}, errmsg.Errorf(catalog.ErrInvalid, "cannot read the package: rebuild it: %v", err)
 	case !errors.Is(err, found):
 		return spec{}, err
 	}
 	s, err := parseSpec(text)
 	if err != nil {
-		return spec{}, fmt.Errorf("%.80q: %.300v: %w", name, err, catalog.ErrInvalid)
+		return spec{}, errmsg.Errorf(catalog.ErrInvalid, "%.80q: %.300v", name, err)
 	}
 	return s, nil
 }

@@ -2,7 +2,6 @@ package sentry
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
@@ -134,7 +134,7 @@ func (h handler) commit(rq *symhttp.Request, a *assembly, chunks upload.Chunks) 
 		return a.accepted(), nil
 	}
 	if errors.Is(err, catalog.ErrConflict) { // the lease has just ended, so the next request opens another package
-		err = fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	if id != "" && id != a.id { // findPackage has opened none, or that package has expired or failed
 		a.id = id

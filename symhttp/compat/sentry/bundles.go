@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/sourcebundle"
 	"symkeep/internal/symid"
@@ -49,8 +50,8 @@ func (bs *bundles) count(source string, size int64) error {
 		bs.bytes += size
 	}
 	if len(bs.paths) > catalog.MaxSourceFiles || bs.bytes > catalog.MaxSourceBytes {
-		return fmt.Errorf("the upload contains at least %d source files (%d bytes), but a package is limited to %d (%d bytes): upload fewer files at once: %w",
-			len(bs.paths), bs.bytes, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "the upload contains at least %d source files (%d bytes), but a package is limited to %d (%d bytes): upload fewer files at once",
+			len(bs.paths), bs.bytes, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes))
 	}
 	return nil
 }
@@ -74,8 +75,8 @@ func (bs *bundles) addDebugFiles(ctx context.Context, product string, added map[
 	if len(added) > 0 || len(bs.all) == 0 {
 		return nil
 	}
-	return bundleError(bs.all[0].Name, fmt.Errorf("product %q has no debug file with ID %.50q, so debuggers could not find these sources: "+
-		"upload the debug file too (MSBuild: SentryUploadSymbols=true): %w", product, bs.all[0].debugID, catalog.ErrInvalid))
+	return bundleError(bs.all[0].Name, errmsg.Errorf(catalog.ErrInvalid, "product %q has no debug file with ID %.50q, so debuggers could not find these sources: "+
+		"upload the debug file too (MSBuild: SentryUploadSymbols=true)", product, bs.all[0].debugID))
 }
 
 // parseDebugID parses a GUID with hyphens. A hyphen and the age follow, unless the age is 0.
@@ -110,7 +111,7 @@ func bundleError(name string, err error) error {
 // blameBundle wraps catalog.ErrInvalid if a bundle is damaged.
 func blameBundle(err error) error {
 	if container.Faulty(err) {
-		return fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )
@@ -71,7 +72,7 @@ func (h handler) putChunk(ctx context.Context, field string, sum upload.SHA1, r 
 			return blameChunk(err)
 		}
 	default:
-		return fmt.Errorf("unexpected field %q: expected file or file_gzip: %w", symhttp.Clip(field), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "unexpected field %q: expected file or file_gzip", symhttp.Clip(field))
 	}
 	return h.chunks.PutChunk(ctx, sum, verify(&chunkBody{r: r}, sum))
 }
@@ -81,7 +82,7 @@ func blameChunk(err error) error {
 	if errors.Is(err, catalog.ErrInvalid) || errors.Is(err, catalog.ErrUnavailable) {
 		return err
 	}
-	return fmt.Errorf("corrupt gzip data: %v: %w", err, catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "corrupt gzip data: %v", err)
 }
 
 // A chunkBody limits the size of a chunk.
@@ -94,7 +95,7 @@ type chunkBody struct {
 func (b *chunkBody) Read(p []byte) (int, error) {
 	n, err := b.r.Read(p)
 	if b.read += n; b.read > upload.ChunkSize {
-		return 0, fmt.Errorf("the data exceeds the maximum chunk size of %d bytes: %w", upload.ChunkSize, catalog.ErrInvalid)
+		return 0, errmsg.Errorf(catalog.ErrInvalid, "the data exceeds the maximum chunk size of %d bytes", upload.ChunkSize)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = blameChunk(err)
@@ -117,7 +118,7 @@ func (v verifier) Read(p []byte) (int, error) {
 	v.hash.Write(p[:n])
 	if errors.Is(err, io.EOF) {
 		if got := upload.SHA1(v.hash.Sum(nil)); got != v.want {
-			return n, fmt.Errorf("the data has SHA-1 %s, expected %s: the file changed or was corrupted in transit, so upload it again: %w", got, v.want, catalog.ErrInvalid)
+			return n, errmsg.Errorf(catalog.ErrInvalid, "the data has SHA-1 %s, expected %s: the file changed or was corrupted in transit, so upload it again", got, v.want)
 		}
 	}
 	return n, err

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/sourcebundle"
 )
@@ -90,7 +91,7 @@ func (j *joinedChunks) Read(p []byte) (n int, err error) {
 			j.close()
 			j.left = j.left[1:]
 		case err != nil:
-			return n, fmt.Errorf("chunk %s: %v: %w", j.left[0], err, catalog.ErrUnavailable)
+			return n, errmsg.Errorf(catalog.ErrUnavailable, "chunk %s: %v", j.left[0], err)
 		}
 	}
 	return n, nil

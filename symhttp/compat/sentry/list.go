@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -45,16 +46,16 @@ type list []file
 func parseList(body []byte) (list, error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') || !json.Valid(body) {
-		return nil, fmt.Errorf("the request body is not a JSON object: %w", catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "the request body is not a JSON object")
 	}
 	var files list
 	for chunks := 0; dec.More(); { // one file at a time, so that the limit applies before millions are in memory
 		f, err := decodeFile(dec)
 		if err != nil {
-			return nil, fmt.Errorf("file %d in the request: %v: %w", len(files)+1, err, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "file %d in the request: %v", len(files)+1, err)
 		}
 		if chunks += len(f.Chunks); chunks > upload.MaxChunks {
-			return nil, fmt.Errorf("more than %d chunks: upload fewer files at once: %w", upload.MaxChunks, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "more than %d chunks: upload fewer files at once", upload.MaxChunks)
 		}
 		files = append(files, f)
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/windows/svc/mgr"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -202,7 +203,7 @@ func endOfLog() string {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, windows.ERROR_ACCESS_DENIED):
-		return fmt.Errorf("managing services requires administrator rights: run this command in an elevated terminal: %w", api.ErrRefused)
+		return errmsg.Errorf(api.ErrRefused, "managing services requires administrator rights: run this command in an elevated terminal")
 	case errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST):
 		return errors.New("the service is not installed: run `symkeep service install`")
 	case errors.Is(err, windows.ERROR_FAILED_SERVICE_CONTROLLER_CONNECT):

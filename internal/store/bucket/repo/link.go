@@ -16,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 )
 
@@ -27,7 +28,7 @@ type Catalog interface {
 }
 
 // ErrNoBucket says that the cluster has no bucket.
-var ErrNoBucket = fmt.Errorf("no bucket is configured: run `symkeep bucket set URL`: %w", catalog.ErrConflict)
+var ErrNoBucket = errmsg.Errorf(catalog.ErrConflict, "no bucket is configured: run `symkeep bucket set URL`")
 
 // A Link follows the bucket of the catalog.
 type Link struct {
@@ -212,12 +213,12 @@ func (l *Link) Problem() (text string, failing bool) {
 	maps.DeleteFunc(l.failures, func(_ Work, f failure) bool { return time.Since(f.last) > forgetAfter })
 	for _, w := range slices.Sorted(maps.Keys(l.failures)) {
 		if f := l.failures[w]; f.needsAlarm() {
-			return fmt.Sprintf("%s failed: %s", w, catalog.Text(f.err)), true
+			return fmt.Sprintf("%s failed: %s", w, errmsg.Line(f.err)), true
 		}
 	}
 	for _, d := range slices.SortedFunc(maps.Keys(l.stuck), func(a, b catalog.Digest) int { return slices.Compare(a[:], b[:]) }) {
 		if f := l.stuck[d]; f.needsAlarm() {
-			return fmt.Sprintf("%s failed: %s", Upload, catalog.Text(f.err)), true
+			return fmt.Sprintf("%s failed: %s", Upload, errmsg.Line(f.err)), true
 		}
 	}
 	return "", len(l.failures)+len(l.stuck) > 0

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/gossip/bootstrap"
@@ -154,7 +155,7 @@ func (s *Service) Incomplete() error {
 // RefusesPushes is Incomplete for a client, which should try again.
 func (s *Service) RefusesPushes() error {
 	if err := s.Incomplete(); err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/datadir"
 )
@@ -70,7 +71,7 @@ func (s *Service) Mistaken() error {
 	case !called && time.Since(s.cfg.Started) >= ForeignFirst, !s.foundedAnew():
 		return nil
 	case called:
-		return fmt.Errorf("members of another cluster list node %s as a member: %w", s.cfg.Name, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "members of another cluster list node %s as a member", s.cfg.Name)
 	}
-	return fmt.Errorf("node %s has just created a cluster, and needs a few seconds to verify that it is not a member of another one: %w", s.cfg.Name, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "node %s has just created a cluster, and needs a few seconds to verify that it is not a member of another one", s.cfg.Name)
 }

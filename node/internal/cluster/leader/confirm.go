@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 )
@@ -24,7 +25,7 @@ func (l *Link) ConfirmApplied(ctx context.Context) error {
 	defer cancel()
 	for {
 		if err := l.cfg.Stopping(); err != nil { // its catalog may be wrong
-			return fmt.Errorf("node %s is stopping: %v: %w", l.cfg.Name, err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "node %s is stopping: %v", l.cfg.Name, err)
 		}
 		limit, lost := forwardTimeout, l.leaderLost()
 		if lost != nil {
@@ -35,13 +36,13 @@ func (l *Link) ConfirmApplied(ctx context.Context) error {
 			if err = l.cfg.FSM.WaitApplied(ctx, index); err == nil {
 				return nil
 			}
-			return fmt.Errorf("this node is behind the cluster: %v: %w", err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "this node is behind the cluster: %v", err)
 		}
 		if lost != nil {
 			return lost
 		}
 		if !sleep.For(ctx, confirmPause) {
-			return fmt.Errorf("cannot confirm with a leader that this node is up to date: %v: %w", err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "cannot confirm with a leader that this node is up to date: %v", err)
 		}
 	}
 }

@@ -2,13 +2,13 @@ package leader
 
 import (
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // HandOver runs a transfer of leadership. Until the transfer ends, this node refuses commands, and does not confirm that it
@@ -17,7 +17,7 @@ func (l *Link) HandOver(transfer func() raft.Future) error {
 	l.handOver.Add(1)
 	defer l.handOver.Add(-1)
 	if err := transfer().Error(); err != nil {
-		return fmt.Errorf("cannot transfer leadership: %w: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "cannot transfer leadership: %w", err)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
@@ -48,9 +49,9 @@ const (
 
 var (
 	// ErrNoCluster is the error of a node that has never been in a cluster.
-	ErrNoCluster = fmt.Errorf("this node does not belong to a cluster yet: start it with --join, or run `symkeep cluster join`: %w", catalog.ErrUnavailable)
+	ErrNoCluster = errmsg.Errorf(catalog.ErrUnavailable, "this node does not belong to a cluster yet: start it with --join, or run `symkeep cluster join`")
 	// ErrNoLeader is the error of a node that does not know a leader now.
-	ErrNoLeader = fmt.Errorf("no leader is known: start a majority of the voters (%s): %w", render.AdviceFindDown.Text(), catalog.ErrUnavailable)
+	ErrNoLeader = errmsg.Errorf(catalog.ErrUnavailable, "no leader is known: start a majority of the voters (%s)", render.AdviceFindDown.Text())
 )
 
 // A Config has the parts of the node that a Link needs.
@@ -165,7 +166,7 @@ func (l *Link) AskOnce(ctx context.Context, limit time.Duration, local func() er
 	defer done()
 	err := remote(ctx, l.AddrOf(catalog.Member{ID: catalog.NodeID(id), PeerAddr: string(addr)}))
 	if api.IsUnknownRoute(err) { // a client would think that the object of its request does not exist
-		err = fmt.Errorf("the leader %s no longer lists node %s as a member: %w", l.NameOf(catalog.NodeID(id)), l.cfg.Name, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "the leader %s no longer lists node %s as a member", l.NameOf(catalog.NodeID(id)), l.cfg.Name)
 	}
 	return err
 }
@@ -187,7 +188,7 @@ func retry(ctx context.Context, what string, once func() error) error {
 			return err
 		}
 		if !sleep.For(ctx, retryPause+rand.N(retryPause)) {
-			return fmt.Errorf("no leader could %s: %v: %w", what, err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "no leader could %s: %v", what, err)
 		}
 	}
 }
@@ -254,8 +255,8 @@ func (l *Link) leaderLost() error {
 	}
 	_, id := r.LeaderWithID()
 	if leader := catalog.NodeID(id); l.Health().Lost(leader) {
-		return fmt.Errorf("node %s cannot reach the peer port of the leader %s: use another node, and check the firewall and the network: %w",
-			l.cfg.Name, l.NameOf(leader), catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "node %s cannot reach the peer port of the leader %s: use another node, and check the firewall and the network",
+			l.cfg.Name, l.NameOf(leader))
 	}
 	return nil
 }

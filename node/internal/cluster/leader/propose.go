@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -70,7 +71,7 @@ func (l *Link) propose(ctx context.Context, cmd raftfsm.Command, base catalog.Re
 		return raftfsm.Result{}, cmp.Or(err, missing)
 	}
 	if err := l.cfg.FSM.WaitApplied(ctx, res.Index); err != nil {
-		return res, fmt.Errorf("log index %d is committed, but not yet applied on this node: %w", res.Index, catalog.ErrUnavailable)
+		return res, errmsg.Errorf(catalog.ErrUnavailable, "log index %d is committed, but not yet applied on this node", res.Index)
 	}
 	return res, res.AsError()
 }
@@ -85,7 +86,7 @@ func (l *Link) proposeOnce(ctx context.Context, cmd raftfsm.Command, b []byte, b
 			return err
 		}
 		if err := json.Unmarshal(raw, &res); err != nil {
-			return fmt.Errorf("leader %s: result %.80q: %v: %w", addr, raw, err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "leader %s: result %.80q: %v", addr, raw, err)
 		}
 		return nil
 	})
@@ -165,7 +166,7 @@ func (l *Link) append(cmd raftfsm.Command, b []byte) (res raftfsm.Result, err er
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return res, fmt.Errorf("%v: %w", err, api.ErrNotLeader)
 	case err != nil:
-		return res, fmt.Errorf("raft: %v: %w", err, catalog.ErrUnavailable)
+		return res, errmsg.Errorf(catalog.ErrUnavailable, "raft: %v", err)
 	}
 	res, ok := f.Response().(raftfsm.Result)
 	if !ok {
@@ -184,7 +185,7 @@ func NewServer(l *Link) *Server { return &Server{l} }
 func (s *Server) Propose(_ context.Context, command []byte, base catalog.Revision) ([]byte, error) {
 	cmd, err := raftfsm.Decode(command)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 	}
 	if !s.link.Leads() {
 		return nil, s.link.notLeader("is not the leader")

@@ -4,11 +4,11 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/livepeers"
@@ -53,7 +53,7 @@ func (d *Directory) Named(name string) (catalog.Member, error) {
 			return m, nil
 		}
 	}
-	return catalog.Member{}, fmt.Errorf("member %q: no such member; `symkeep cluster status` lists all members: %w", name, catalog.ErrNotFound)
+	return catalog.Member{}, errmsg.Errorf(catalog.ErrNotFound, "member %q: no such member; `symkeep cluster status` lists all members", name)
 }
 
 // NameOf returns the name of a member, or the id if that member was removed.
@@ -153,7 +153,7 @@ func (d *Directory) Status(ctx context.Context, m catalog.Member) (peerapi.Statu
 func (d *Directory) AwaitStatus(ctx context.Context, m catalog.Member) (peerapi.Status, error) {
 	st, err := d.peers.Status(ctx, d.AddrOf(m))
 	if err == nil && st.ID != m.ID {
-		err = fmt.Errorf("node %s responded at the address of member %s: %w", st.ID, m.ID, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "node %s responded at the address of member %s", st.ID, m.ID)
 	}
 	return st, err
 }

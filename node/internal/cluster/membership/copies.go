@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A copyCount counts the blobs on some members, and the blobs that need the copies there.
@@ -58,7 +59,7 @@ func (s *Service) countCopies(ctx context.Context, ids ...catalog.NodeID) (copyC
 			}
 		}
 		if err := ctx.Err(); err != nil {
-			return h, fmt.Errorf("cannot count the replicas on %d members: %v: %w", len(ids), err, catalog.ErrUnavailable)
+			return h, errmsg.Errorf(catalog.ErrUnavailable, "cannot count the replicas on %d members: %v", len(ids), err)
 		}
 	}
 }
@@ -107,8 +108,8 @@ func (s *Service) checkCopiesWithout(ctx context.Context, m catalog.Member) erro
 	if m.Draining {
 		do = "wait until `symkeep cluster status` shows its drain as finished"
 	}
-	return fmt.Errorf("member %s: removing it would leave %d blobs (%d bytes) with fewer than %d replicas on the remaining live members; %s: %w",
-		m.Name, h.needed, h.neededBytes, h.want, do, catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "member %s: removing it would leave %d blobs (%d bytes) with fewer than %d replicas on the remaining live members; %s",
+		m.Name, h.needed, h.neededBytes, h.want, do)
 }
 
 // checkLastCopies returns an error if a dead member has the only copy of a blob.
@@ -117,8 +118,8 @@ func (s *Service) checkLastCopies(ctx context.Context, m catalog.Member) error {
 	if err != nil || h.onlyBlobs == 0 {
 		return err
 	}
-	return fmt.Errorf("member %s is dead, and %d of its blobs (%d bytes) have no replica on a running member: start it and wait until they are replicated, or use --force and lose them: %w",
-		m.Name, h.onlyBlobs, h.onlyBytes, catalog.ErrConflict)
+	return errmsg.Errorf(catalog.ErrConflict, "member %s is dead, and %d of its blobs (%d bytes) have no replica on a running member: start it and wait until they are replicated, or use --force and lose them",
+		m.Name, h.onlyBlobs, h.onlyBytes)
 }
 
 // A drainTable caches the progress of drains, because counting reads the whole catalog.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/datadir"
 )
 
@@ -29,7 +30,7 @@ func (s *Service) RecoveryAdvice() string {
 // explainNoLeader replaces the error of a new node's join request if waiting would not help.
 func (s *Service) explainNoLeader(err error) error {
 	if advice := s.RecoveryAdvice(); advice != "" {
-		return fmt.Errorf("%s: %w", advice, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%s", advice)
 	}
 	return err
 }

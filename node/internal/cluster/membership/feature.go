@@ -3,10 +3,10 @@ package membership
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/raftfsm"
@@ -34,8 +34,8 @@ func (s *Service) FeatureStatus(ctx context.Context) (api.FeatureStatus, error) 
 func (s *Service) RaiseFeature(ctx context.Context, r api.FeatureRequest) (api.FeatureStatus, error) {
 	level := cmp.Or(r.Level, raftfsm.MaxFeature)
 	if level < 1 || level > raftfsm.MaxFeature {
-		return api.FeatureStatus{}, fmt.Errorf("feature level %d: the cluster uses level %d, and this node supports levels up to %d: %w",
-			level, s.fsm.FeatureLevel(), raftfsm.MaxFeature, catalog.ErrInvalid)
+		return api.FeatureStatus{}, errmsg.Errorf(catalog.ErrInvalid, "feature level %d: the cluster uses level %d, and this node supports levels up to %d",
+			level, s.fsm.FeatureLevel(), raftfsm.MaxFeature)
 	}
 	err := s.leader.Ask(ctx, "raise the feature level", func() error { return s.RaiseLevel(ctx, level) },
 		func(ctx context.Context, addr string) error {
@@ -65,16 +65,16 @@ func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 		return nil
 	}
 	if level > raftfsm.MaxFeature {
-		return fmt.Errorf("feature level %d: the leader %s only supports levels up to %d: upgrade it: %w", level, s.name, raftfsm.MaxFeature, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "feature level %d: the leader %s only supports levels up to %d: upgrade it", level, s.name, raftfsm.MaxFeature)
 	}
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
-			return fmt.Errorf("feature level %d: member %s is not responding and may not support this level: start it, or remove it first: %w",
-				level, a.Member.Name, catalog.ErrConflict)
+			return errmsg.Errorf(catalog.ErrConflict, "feature level %d: member %s is not responding and may not support this level: start it, or remove it first",
+				level, a.Member.Name)
 		case a.Value.Feature < level:
-			return fmt.Errorf("feature level %d: member %s runs version %s, which only supports levels up to %d: upgrade it first: %w",
-				level, a.Member.Name, a.Value.Version, a.Value.Feature, catalog.ErrConflict)
+			return errmsg.Errorf(catalog.ErrConflict, "feature level %d: member %s runs version %s, which only supports levels up to %d: upgrade it first",
+				level, a.Member.Name, a.Value.Version, a.Value.Feature)
 		}
 	}
 	if err := s.leader.ProposeHere(raftfsm.RaiseFeature{Level: level}); err != nil { // not Propose, because another leader may just have admitted a member

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/sleep"
@@ -66,7 +66,7 @@ func (s *Service) TransferLeader(ctx context.Context, req api.NodeRequest) error
 		if old == "" {
 			return leader.ErrNoLeader
 		}
-		return fmt.Errorf("leadership was not transferred: %v: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "leadership was not transferred: %v", err)
 	}
 }
 
@@ -120,7 +120,7 @@ func (s *Service) handOverTo(r *raft.Raft, next raft.Server) error {
 	return s.leader.HandOver(func() raft.Future { return r.LeadershipTransferToServer(next.ID, next.Address) })
 }
 
-var errNoSuccessor = fmt.Errorf("no other voter can become the leader now: a leader must be alive, up to date and not draining: %w", catalog.ErrConflict)
+var errNoSuccessor = errmsg.Errorf(catalog.ErrConflict, "no other voter can become the leader now: a leader must be alive, up to date and not draining")
 
 // successor returns the voter that should lead next: to, or the best one if to is empty.
 func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID) (raft.Server, error) {
@@ -136,9 +136,9 @@ func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID
 	})
 	switch {
 	case unfit != "":
-		return raft.Server{}, fmt.Errorf("member %s could not remain the leader: %s: %w", to, unfit, catalog.ErrUnavailable)
+		return raft.Server{}, errmsg.Errorf(catalog.ErrUnavailable, "member %s could not remain the leader: %s", to, unfit)
 	case len(voters) == 0:
-		return raft.Server{}, fmt.Errorf("member %s is not a voter, so it cannot become the leader; `symkeep cluster status` shows the voters: %w", to, catalog.ErrConflict)
+		return raft.Server{}, errmsg.Errorf(catalog.ErrConflict, "member %s is not a voter, so it cannot become the leader; `symkeep cluster status` shows the voters", to)
 	case len(ready) == 0:
 		return raft.Server{}, errNoSuccessor
 	}
@@ -203,7 +203,7 @@ func (s *Service) GiveUpLeadership(ctx context.Context) error {
 	for {
 		next, err := s.bestSuccessor(ctx, r, voters)
 		if ctx.Err() != nil {
-			return fmt.Errorf("no other voter has become the leader: %w", catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "no other voter has become the leader")
 		}
 		if err != nil {
 			return s.leader.HandOver(r.LeadershipTransfer)

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/quietlog"
@@ -101,9 +102,9 @@ func (s *Service) requestMembership(ctx context.Context) error {
 	}
 	if len(errs) == 0 && s.leader.Raft() == nil && len(s.Seeds()) > 0 {
 		if err := s.gossip.JoinError(); err != nil {
-			return fmt.Errorf("no member accepted this node: %v: %w", err, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "no member accepted this node: %v", err)
 		}
-		return fmt.Errorf("no member is responding at %v: %w", s.Seeds(), catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "no member is responding at %v", s.Seeds())
 	}
 	return errors.Join(errs...)
 }
@@ -172,11 +173,11 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 	s.changing.lock() // one change of the membership at a time
 	defer s.changing.unlock()
 	if _, err := s.fsm.Member(m.ID); err != nil && !req.Fresh {
-		return peerapi.JoinResponse{}, fmt.Errorf("node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory: %w", m.Name, m.ID, catalog.ErrConflict)
+		return peerapi.JoinResponse{}, errmsg.Errorf(catalog.ErrConflict, "node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory", m.Name, m.ID)
 	}
 	if have := req.Feature; have < s.fsm.FeatureLevel() { // package upgrade reads the level from this message
-		return peerapi.JoinResponse{}, fmt.Errorf("node %s runs version %s, which only supports feature levels up to %d, but the cluster uses %d: start it with the same version as the other members: %w",
-			m.Name, m.Version, have, s.fsm.FeatureLevel(), catalog.ErrConflict)
+		return peerapi.JoinResponse{}, errmsg.Errorf(catalog.ErrConflict, "node %s runs version %s, which only supports feature levels up to %d, but the cluster uses %d: start it with the same version as the other members",
+			m.Name, m.Version, have, s.fsm.FeatureLevel())
 	}
 	if err := s.admit(ctx, r, m); err != nil {
 		return peerapi.JoinResponse{}, err
@@ -191,7 +192,7 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 func checkMember(m catalog.Member) error {
 	for what, value := range map[string]string{"id": string(m.ID), "name": m.Name, "peer address": m.PeerAddr, "http address": m.HTTPAddr, "gossip address": m.GossipAddr} {
 		if value == "" || len(value) > 128 {
-			return fmt.Errorf("member %q: %s %.40q, expected 1 to 128 bytes: %w", m.Name, what, value, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "member %q: %s %.40q, expected 1 to 128 bytes", m.Name, what, value)
 		}
 	}
 	return nil
@@ -268,11 +269,11 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 		}
 		switch {
 		case member || s.answers(ctx, old):
-			return "", fmt.Errorf("name %q belongs to member %s at %s, which is alive: start the node with a different --name: %w",
-				m.Name, old.ID, old.PeerAddr, catalog.ErrConflict)
+			return "", errmsg.Errorf(catalog.ErrConflict, "name %q belongs to member %s at %s, which is alive: start the node with a different --name",
+				m.Name, old.ID, old.PeerAddr)
 		case s.members.Alive(old.ID):
-			return "", fmt.Errorf("name %q belongs to member %s, which is not responding but may still be alive; if it is dead, this node will replace it in a few seconds: %w",
-				m.Name, old.ID, catalog.ErrUnavailable)
+			return "", errmsg.Errorf(catalog.ErrUnavailable, "name %q belongs to member %s, which is not responding but may still be alive; if it is dead, this node will replace it in a few seconds",
+				m.Name, old.ID)
 		}
 		return old.ID, nil
 	}
@@ -283,8 +284,8 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 func (s *Service) checkAddress(m catalog.Member, replaces catalog.NodeID) error {
 	for _, old := range s.members.All() {
 		if old.PeerAddr == m.PeerAddr && old.ID != m.ID && old.ID != replaces {
-			return fmt.Errorf("peer address %s belongs to member %s (%s): start the node with --name %s to replace this member, or remove the member first: %w",
-				m.PeerAddr, old.Name, old.ID, old.Name, catalog.ErrConflict)
+			return errmsg.Errorf(catalog.ErrConflict, "peer address %s belongs to member %s (%s): start the node with --name %s to replace this member, or remove the member first",
+				m.PeerAddr, old.Name, old.ID, old.Name)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/members"
@@ -43,7 +44,7 @@ func (s *Service) ChangeKeys(ctx context.Context, r api.KeysRequest) (out api.Ke
 func (s *Service) StepKeys(ctx context.Context, r api.KeysRequest) (out api.KeysProgress, err error) {
 	goal, ok := keyGoals[r.Goal]
 	if !ok {
-		return out, fmt.Errorf("goal %.40q: expected %s, %s, %s or %s: %w", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish, catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "goal %.40q: expected %s, %s, %s or %s", r.Goal, api.KeysSecure, api.KeysUndo, api.KeysRotate, api.KeysFinish)
 	}
 	s.changing.lock() // a node that joins gets the present keys
 	defer s.changing.unlock()
@@ -131,7 +132,7 @@ func (s *Service) TakeKeys(_ context.Context, r peerapi.KeysChange) error {
 	s.keysMu.Lock()
 	defer s.keysMu.Unlock()
 	if have := s.keys.Ring().State(); !have.Equal(r.From) {
-		return fmt.Errorf("node %s uses %s, but the leader expects %s: %w", s.name, have, r.From, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "node %s uses %s, but the leader expects %s", s.name, have, r.From)
 	}
 	return s.setKeys(next)
 }

@@ -2,12 +2,12 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/raftfsm"
@@ -36,11 +36,11 @@ func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.Layo
 		after.Version++
 	}
 	if len(after.Nodes) == 0 {
-		return api.LayoutPlan{}, fmt.Errorf("layout: at least one member must remain to store replicas: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrInvalid, "layout: at least one member must remain to store replicas")
 	}
 	sizes, err := s.fsm.PartitionSizes(ctx)
 	if err != nil {
-		return api.LayoutPlan{}, fmt.Errorf("layout: cannot calculate the sizes: %v: %w", err, catalog.ErrUnavailable)
+		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrUnavailable, "layout: cannot calculate the sizes: %v", err)
 	}
 	plan := api.LayoutPlan{Base: before.Version, Replicas: replicas}
 	for _, size := range sizes {
@@ -62,15 +62,15 @@ func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.Layo
 func (s *Service) ApplyLayout(ctx context.Context, r api.LayoutRequest) (api.LayoutPlan, error) {
 	switch {
 	case len(r.Drain)+len(r.Remove)+len(r.Add) > 0:
-		return api.LayoutPlan{}, fmt.Errorf("layout: apply changes only weights and replicas: to drain, remove or add members, run `symkeep cluster drain`, `remove` or `join`, which change the layout immediately: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrInvalid, "layout: apply changes only weights and replicas: to drain, remove or add members, run `symkeep cluster drain`, `remove` or `join`, which change the layout immediately")
 	case len(r.Weights) == 0 && r.Replicas == 0:
-		return api.LayoutPlan{}, fmt.Errorf("layout: nothing to change: set a weight or the number of replicas: %w", catalog.ErrInvalid)
+		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrInvalid, "layout: nothing to change: set a weight or the number of replicas")
 	}
 	if err := s.leader.ConfirmApplied(ctx); err != nil {
 		return api.LayoutPlan{}, err
 	}
 	if have := s.fsm.Layout().Version; r.Base != have {
-		return api.LayoutPlan{}, fmt.Errorf("the plan is for layout version %d, but the current version is %d: create a new plan and review which replicas will move: %w", r.Base, have, catalog.ErrConflict)
+		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrConflict, "the plan is for layout version %d, but the current version is %d: create a new plan and review which replicas will move", r.Base, have)
 	}
 	plan, err := s.PlanLayout(ctx, r)
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *Service) plannedMembers(table []catalog.Member, r api.LayoutRequest) ([
 		if i < 0 {
 			_, err := s.members.Named(name)
 			if err == nil {
-				err = fmt.Errorf("member %q: the plan already removes it: %w", name, catalog.ErrInvalid)
+				err = errmsg.Errorf(catalog.ErrInvalid, "member %q: the plan already removes it", name)
 			}
 			return err
 		}
@@ -122,14 +122,14 @@ func (s *Service) plannedMembers(table []catalog.Member, r api.LayoutRequest) ([
 	for _, name := range slices.Sorted(maps.Keys(r.Weights)) {
 		weight := r.Weights[name]
 		if weight < 1 || weight > catalog.MaxWeight {
-			return nil, fmt.Errorf("member %q: weight %d, expected 1 to %d; to move all replicas to other members, drain it: %w", name, weight, catalog.MaxWeight, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "member %q: weight %d, expected 1 to %d; to move all replicas to other members, drain it", name, weight, catalog.MaxWeight)
 		}
 		m, err := s.members.Named(name)
 		if err != nil {
 			return nil, err
 		}
 		if other, twice := named[m.ID]; twice {
-			return nil, fmt.Errorf("member %s: the request contains two weights for it, under the names %q and %q: %w", m.Name, other, name, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "member %s: the request contains two weights for it, under the names %q and %q", m.Name, other, name)
 		}
 		named[m.ID] = name
 		if err := edit(name, func(m *catalog.Member) { m.Weight = weight }); err != nil {
@@ -155,16 +155,16 @@ func (s *Service) plannedMembers(table []catalog.Member, r api.LayoutRequest) ([
 // other partitions, but as many.
 func addPlanned(table []catalog.Member, add []api.LayoutAdd) ([]catalog.Member, error) {
 	if len(add) > maxPlanned {
-		return nil, fmt.Errorf("layout: cannot add %d nodes; the limit is %d: %w", len(add), maxPlanned, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "layout: cannot add %d nodes; the limit is %d", len(add), maxPlanned)
 	}
 	for _, a := range add {
 		switch {
 		case a.Name == "" || len(a.Name) > 64 || len(a.Zone) > 64:
-			return nil, fmt.Errorf("layout: new node %.80q in zone %.80q: expected a name of 1 to 64 bytes and a zone of at most 64 bytes: %w", a.Name, a.Zone, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "layout: new node %.80q in zone %.80q: expected a name of 1 to 64 bytes and a zone of at most 64 bytes", a.Name, a.Zone)
 		case a.Weight < 0 || a.Weight > catalog.MaxWeight:
-			return nil, fmt.Errorf("layout: new node %q: weight %d, expected 1 to %d: %w", a.Name, a.Weight, catalog.MaxWeight, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "layout: new node %q: weight %d, expected 1 to %d", a.Name, a.Weight, catalog.MaxWeight)
 		case slices.ContainsFunc(table, func(m catalog.Member) bool { return m.Name == a.Name }):
-			return nil, fmt.Errorf("layout: new node %q: a member already has this name; choose a different one: %w", a.Name, catalog.ErrConflict)
+			return nil, errmsg.Errorf(catalog.ErrConflict, "layout: new node %q: a member already has this name; choose a different one", a.Name)
 		}
 		table = append(table, catalog.Member{ID: catalog.NodeID("planned " + a.Name), Name: a.Name, Zone: a.Zone, Weight: a.Weight})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/leader"
@@ -22,19 +23,19 @@ import (
 // returns when the node is a member.
 func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
 	if runtime.GOOS == "windows" {
-		return fmt.Errorf("multi-node clusters are not supported on Windows; to create one, restore a backup of this node on Linux: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "multi-node clusters are not supported on Windows; to create one, restore a backup of this node on Linux")
 	}
 	if s.leader.Raft() != nil {
-		return fmt.Errorf("node %s already belongs to cluster %s: only a node with an empty data directory can join: %w", s.name, s.cfg.ClusterID(), catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "node %s already belongs to cluster %s: only a node with an empty data directory can join", s.name, s.cfg.ClusterID())
 	}
 	if len(r.Addrs) == 0 {
-		return fmt.Errorf("no address to join: specify a member's gossip address: %w", catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "no address to join: specify a member's gossip address")
 	}
 	s.mu.Lock()
 	s.seeds = r.Addrs
 	s.mu.Unlock()
 	if _, err := s.gossip.Join(ctx, r.Addrs); err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	for {
 		if row, err := s.fsm.Member(s.self); err == nil && row.ID == s.self {
@@ -44,7 +45,7 @@ func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) err
 			return err
 		}
 		if !sleep.For(ctx, memberPoll/4) {
-			return fmt.Errorf("not a member yet, still trying: %w", catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "not a member yet, still trying")
 		}
 	}
 }
@@ -55,7 +56,7 @@ func (s *Service) LeaveCluster(ctx context.Context) error {
 		return leader.ErrNoCluster
 	}
 	if len(s.members.All()) == 1 {
-		return fmt.Errorf("node %s is the only member: stop it instead: %w", s.name, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "node %s is the only member: stop it instead", s.name)
 	}
 	m, err := s.fsm.Member(s.self)
 	if err != nil {
@@ -130,7 +131,7 @@ func (s *Service) checkRemovable(ctx context.Context, m catalog.Member) error {
 		if s.keys.Ring().Secure() { // a token over plain HTTP would have to be replaced
 			scheme = "https"
 		}
-		err = fmt.Errorf("member %s is alive: run `symkeep cluster leave --server %s://%s`, drain it first, or use --force: %w", m.Name, scheme, m.HTTPAddr, catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "member %s is alive: run `symkeep cluster leave --server %s://%s`, drain it first, or use --force", m.Name, scheme, m.HTTPAddr)
 	}
 	return s.retriableIfSilent(ctx, m, err)
 }
@@ -141,7 +142,7 @@ func (s *Service) retriableIfSilent(ctx context.Context, m catalog.Member, refus
 	if !errors.Is(refusal, catalog.ErrConflict) || m.ID == s.self || s.answers(ctx, m) {
 		return refusal
 	}
-	return fmt.Errorf("member %s is not responding but may still be alive: try again in a few seconds; if it is alive: %v: %w", m.Name, refusal, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "member %s is not responding but may still be alive: try again in a few seconds; if it is alive: %v", m.Name, refusal)
 }
 
 // MemberLeaves removes a member from Raft and then from the member table. Errors wrap api.ErrNotLeader if this node does not
@@ -200,7 +201,7 @@ func (s *Service) DrainMember(ctx context.Context, r api.NodeRequest) error {
 		return err
 	}
 	if !r.Undo && !slices.ContainsFunc(s.members.All(), func(o catalog.Member) bool { return o.ID != m.ID && !o.Draining }) {
-		return fmt.Errorf("member %s: no other member would be left to store replicas: first add a node, or run `symkeep cluster undrain` for a draining member: %w", m.Name, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "member %s: no other member would be left to store replicas: first add a node, or run `symkeep cluster undrain` for a draining member", m.Name)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetDraining{Node: m.ID, Draining: !r.Undo})
 	return err
@@ -222,8 +223,8 @@ func (s *Service) MaintainMember(ctx context.Context, r api.NodeRequest) error {
 	case millis == 0:
 		millis = defaultMaintenance.Milliseconds()
 	case millis < 0 || millis > raftfsm.MaxMaintenance:
-		return fmt.Errorf("member %s: a maintenance window of %s is out of range; the maximum is %s: %w", m.Name, time.Duration(millis)*time.Millisecond,
-			raftfsm.MaxMaintenance*time.Millisecond, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "member %s: a maintenance window of %s is out of range; the maximum is %s", m.Name, time.Duration(millis)*time.Millisecond,
+			raftfsm.MaxMaintenance*time.Millisecond)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetMaintenance{Node: m.ID, Millis: millis})
 	return err

@@ -7,7 +7,6 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -19,6 +18,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/cluster/gossip"
@@ -153,7 +153,7 @@ func (s *Service) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if len(s.members.All()) > 0 {
 		return unreachable, nil
 	}
-	return "", fmt.Errorf("node %s: no address known: %w", id, catalog.ErrNotFound)
+	return "", errmsg.Errorf(catalog.ErrNotFound, "node %s: no address known", id)
 }
 
 // answers reports whether a member answers now. Gossip may report a member as dead only because its gossip port is blocked.

@@ -2,13 +2,13 @@ package membership
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/quietlog"
@@ -133,8 +133,8 @@ func (s *Service) checkMajorityWithout(servers []raft.Server, id catalog.NodeID)
 		}
 	}
 	if alive < voters/2+1 {
-		return fmt.Errorf("without member %s, %d of %d voters would be alive, which is not a majority: start the voters that are down, or remove a dead voter first: %w",
-			id, alive, voters, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "without member %s, %d of %d voters would be alive, which is not a majority: start the voters that are down, or remove a dead voter first",
+			id, alive, voters)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func configError(what string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("raft configuration: %s: %v: %w", what, err, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "raft configuration: %s: %v", what, err)
 }
 
 // demoteAfter is how long a voter must have been dead before another node gets its
@@ -265,7 +265,7 @@ func (s *Service) ensureSuccessor(ctx context.Context, r *raft.Raft) error {
 	}
 	waiting := s.caughtUp(ctx, r, others, acceptAny)
 	if len(waiting) == 0 {
-		return fmt.Errorf("no other node can become the leader: wait until `symkeep cluster status` shows a healthy cluster: %w", catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "no other node can become the leader: wait until `symkeep cluster status` shows a healthy cluster")
 	}
 	return s.promote(r, waiting[0], f.Index())
 }

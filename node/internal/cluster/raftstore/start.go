@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm"
 )
@@ -54,8 +55,8 @@ func (s *Store) checkStart(snapshots []*raft.SnapshotMeta) error {
 // node must not start.
 func canReplay(applied, snapshot, last uint64) (bool, error) {
 	if applied > max(snapshot, last) {
-		return false, adviseOnDamage(fmt.Errorf("%w: the catalog is at log index %d, but the log ends at %d and its latest snapshot at %d: "+
-			"the raft directory was lost or replaced: %w", ErrDamaged, applied, last, snapshot, catalog.ErrConflict))
+		return false, adviseOnDamage(errmsg.Errorf(catalog.ErrConflict, "%w: the catalog is at log index %d, but the log ends at %d and its latest snapshot at %d: "+
+			"the raft directory was lost or replaced", ErrDamaged, applied, last, snapshot))
 	}
 	return applied >= snapshot, nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
@@ -223,7 +224,7 @@ func (c *Check) Unconfirmed() error {
 	if c.confirmed.Load() {
 		return nil
 	}
-	return fmt.Errorf("node %s has just started and has not yet compared its catalog with the other members; try again in a few seconds: %w", c.cfg.Name, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "node %s has just started and has not yet compared its catalog with the other members; try again in a few seconds", c.cfg.Name)
 }
 
 // Refuses returns why this node refuses a command although it leads, or nil.
@@ -269,7 +270,7 @@ func (c *Check) stopDiverged(ctx context.Context, why string) {
 	}
 	c.cfg.Alarms.Set(catalog.AlarmDiverged, text)
 	_ = c.cfg.Alarms.Raise(ctx, catalog.AlarmDiverged, text) // now, because the process ends
-	c.cfg.Fail(fmt.Errorf("catalog diverged: %s: %w", text, catalog.ErrConflict))
+	c.cfg.Fail(errmsg.Errorf(catalog.ErrConflict, "catalog diverged: %s", text))
 }
 
 // tooFewToCompare reports whether the cluster has fewer than three members. If the catalogs of two members differ, no

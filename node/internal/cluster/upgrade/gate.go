@@ -16,11 +16,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
@@ -62,10 +62,10 @@ func (g *Gate) Err() error {
 		return nil
 	}
 	if _, err := fsm.Member(g.cfg.Self); err != nil {
-		return fmt.Errorf("node %s has not loaded the cluster's catalog yet: %w", g.cfg.Name, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "node %s has not loaded the cluster's catalog yet", g.cfg.Name)
 	}
-	return fmt.Errorf("node %s is waiting for a leader to upgrade its data from feature level %d: start a majority of the voters with this version: %w",
-		g.cfg.Name, fsm.FeatureLevel(), catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "node %s is waiting for a leader to upgrade its data from feature level %d: start a majority of the voters with this version",
+		g.cfg.Name, fsm.FeatureLevel())
 }
 
 // Admit is Err for a client's request. While there is a leader, the raise is near, so it first waits a few seconds for that.

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/node/internal/datadir"
@@ -108,8 +109,8 @@ func (s Start) checkSpace(data stored) error {
 	for _, need := range needs {
 		_, avail, err := s.Usage(need.dir)
 		if err == nil && avail < need.bytes {
-			return fmt.Errorf("the upgrade from feature level %d needs %s of free disk space in %s, but only %s is available: free or add disk space, and start the node again: %w",
-				data.level, render.Size(need.bytes), need.dir, render.Size(avail), catalog.ErrFull)
+			return errmsg.Errorf(catalog.ErrFull, "the upgrade from feature level %d needs %s of free disk space in %s, but only %s is available: free or add disk space, and start the node again",
+				data.level, render.Size(need.bytes), need.dir, render.Size(avail))
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
@@ -96,7 +97,7 @@ func (j *job) load(ctx context.Context, index int) {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	if err := j.openFiles(ctx, index); err != nil {
-		m.unavailable, m.Problem = true, strings.TrimSuffix(catalog.Text(err), ": "+catalog.ErrUnavailable.Error())
+		m.unavailable, m.Problem = true, errmsg.Line(err)
 		m.pending = !time.Now().Before(until)
 	}
 }

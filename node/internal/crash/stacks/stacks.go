@@ -7,7 +7,6 @@ package stacks
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/signature"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
@@ -170,7 +170,7 @@ func hasRegisters(t api.CrashThread) bool { return len(t.Registers) > 0 }
 
 func validate(c *api.Crash) error {
 	if cfi.ArchOf(c.System.CPU) == nil && slices.ContainsFunc(c.Threads, hasRegisters) {
-		return fmt.Errorf("crash: cannot unwind stacks for cpu_arch %.40q, expected x86, amd64 or arm64: %w", c.System.CPU, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "crash: cannot unwind stacks for cpu_arch %.40q, expected x86, amd64 or arm64", c.System.CPU)
 	}
 	return c.Validate()
 }

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/internal/serve/ranking"
@@ -361,5 +362,5 @@ func unavailable(err error) error {
 	if errors.Is(err, catalog.ErrUnavailable) && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	return fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -27,7 +27,7 @@ func parseKeys(keys []api.ModuleKey) (moduleKeys, error) {
 	for _, k := range keys {
 		q, err := symid.ParseQuery(k.Q)
 		if err != nil || len(q.Lookup.Keys) == 0 {
-			return nil, fmt.Errorf("invalid key %.200q: expected a lookup path such as app.pdb/ID/app.pdb: %w", k.Q, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "invalid key %.200q: expected a lookup path such as app.pdb/ID/app.pdb", k.Q)
 		}
 		q.Lookup.Keys = q.Keys                       // without the key of the image, if a Breakpad file is named by its image
 		if len(keys) == 1 && isPortable(q.Keys[0]) { // an assembly in a trace of .NET. In a dump, it also has the key of its image
@@ -204,5 +204,5 @@ func notLocal(err error) error {
 	if !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	return fmt.Errorf("a file was found, but this node's catalog doesn't describe it: %w", catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "a file was found, but this node's catalog doesn't describe it")
 }

@@ -3,7 +3,6 @@ package symbolicate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/sys/watchdog"
@@ -26,7 +26,7 @@ const (
 // PrepareIndex builds an index for another node, unless this node has it. It waits some seconds at most.
 func (s *Service) PrepareIndex(ctx context.Context, j peerapi.IndexJob) (peerapi.IndexState, error) {
 	if j.Version != addrmap.Version {
-		return peerapi.IndexState{}, fmt.Errorf("index format version %d was requested, but this node builds version %d: %w", j.Version, addrmap.Version, catalog.ErrConflict)
+		return peerapi.IndexState{}, errmsg.Errorf(catalog.ErrConflict, "index format version %d was requested, but this node builds version %d", j.Version, addrmap.Version)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()

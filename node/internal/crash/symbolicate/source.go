@@ -3,11 +3,11 @@ package symbolicate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
@@ -27,10 +27,10 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 		return err
 	})
 	if errors.Is(err, catalog.ErrNotFound) && access.ScopeOf(ctx).NoSources {
-		return nil, fmt.Errorf("source file %.200q: a token with permission to read source files is required: %w", path, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "source file %.200q: a token with permission to read source files is required", path)
 	}
 	if errors.Is(err, catalog.ErrNotFound) {
-		return nil, fmt.Errorf("source file %.200q is not in any package that contains this module: push with --sources: %w", path, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "source file %.200q is not in any package that contains this module: push with --sources", path)
 	}
 	if err != nil {
 		return nil, unavailable(err)
@@ -46,7 +46,7 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 	if err == nil {
 		size := r.Info().RawSize
 		if size > maxSource {
-			return nil, fmt.Errorf("source file %.200q is too large: %d bytes, the limit is %d: %w", path, size, maxSource, catalog.ErrNotFound)
+			return nil, errmsg.Errorf(catalog.ErrNotFound, "source file %.200q is too large: %d bytes, the limit is %d", path, size, maxSource)
 		}
 		text, err = io.ReadAll(textfile.NewReader(io.NewSectionReader(r, 0, size)))
 	}

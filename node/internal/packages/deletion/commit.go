@@ -3,11 +3,11 @@ package deletion
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -44,7 +44,7 @@ func (p *Plan) Commit(ctx context.Context, c cluster.Client, cmd raftfsm.Command
 		}
 		if pending {
 			if !sleep.For(ctx, verdictPoll) {
-				return fmt.Errorf("a pinned push is being validated, and may need the package; try again after its verdict: %w", catalog.ErrUnavailable)
+				return errmsg.Errorf(catalog.ErrUnavailable, "a pinned push is being validated, and may need the package; try again after its verdict")
 			}
 			continue
 		}

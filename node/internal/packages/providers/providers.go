@@ -4,12 +4,12 @@ package providers
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -27,7 +27,7 @@ type Finder struct {
 // Find returns what the packages of one version need from the other builds that the request may read.
 func (f Finder) Find(ctx context.Context, r api.NeedsRequest) (api.ReleaseNeeds, error) {
 	if len(r.Packages) == 0 {
-		return api.ReleaseNeeds{}, fmt.Errorf("the request lists no packages: %w", catalog.ErrInvalid)
+		return api.ReleaseNeeds{}, errmsg.Errorf(catalog.ErrInvalid, "the request lists no packages")
 	}
 	if err := f.Cluster.ConfirmApplied(ctx); err != nil {
 		return api.ReleaseNeeds{}, err
@@ -114,7 +114,7 @@ func (s *search) addOwnPackage(ctx context.Context, id catalog.PackageID) error 
 		return err
 	}
 	if len(s.included) > 0 && versionOf(p) != s.version {
-		return fmt.Errorf("package %s is from another version than the first package: %w", id, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "package %s is from another version than the first package", id)
 	}
 	s.version, s.included[id] = versionOf(p), true
 	for after := -1; ctx.Err() == nil; {

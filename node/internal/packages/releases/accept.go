@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/raftfsm"
 )
@@ -54,7 +55,7 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	}
 	list, err := requestedAcceptances(q)
 	if err != nil {
-		return api.Acceptances{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return api.Acceptances{}, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	if len(q.Gaps) > 0 {
 		list, err = withPaths(q, list)
@@ -93,7 +94,7 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 // newProductWarning returns a warning if a product has no packages yet, because its name may be misspelled. Otherwise it returns "".
 func (s *Service) newProductWarning(ctx context.Context, name string) (warning string, err error) {
 	if strings.TrimSpace(name) == "" {
-		return "", fmt.Errorf("the product name is empty: %w", catalog.ErrInvalid)
+		return "", errmsg.Errorf(catalog.ErrInvalid, "the product name is empty")
 	}
 	s.behind(ctx) // waits for the catalog to catch up
 	err = s.withProducts(ctx, func(products map[string]*product) error {
@@ -121,7 +122,7 @@ func withPaths(q api.AcceptRequest, list []catalog.Acceptance) ([]catalog.Accept
 			continue
 		}
 		if len(paths[a]) == 0 {
-			return nil, fmt.Errorf("the gap of %.80q has no paths: send the gaps as the release check returns them: %w", a.Pattern, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "the gap of %.80q has no paths: send the gaps as the release check returns them", a.Pattern)
 		}
 		for _, file := range paths[a] {
 			a.Path = path.Clean(file)
@@ -170,9 +171,9 @@ func checkAcceptanceLimits(all []catalog.Acceptance) error {
 	all = uniqueAcceptances(all)
 	patterns := len(slices.DeleteFunc(all, func(a catalog.Acceptance) bool { return a.Kind != "" }))
 	if len(all) > catalog.MaxAcceptances || patterns > api.MaxIgnored {
-		return fmt.Errorf("the product would have %d accepted gaps, including %d patterns, but the limits are %d "+
-			"and %d: withdraw some, and accept whole directories instead: %w",
-			len(all), patterns, catalog.MaxAcceptances, api.MaxIgnored, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "the product would have %d accepted gaps, including %d patterns, but the limits are %d "+
+			"and %d: withdraw some, and accept whole directories instead",
+			len(all), patterns, catalog.MaxAcceptances, api.MaxIgnored)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 		}
 	}
 	notFound := func(what, name string) (api.Acceptances, error) {
-		return api.Acceptances{}, fmt.Errorf("no accepted gap matches the %s %.80q; list them with `symkeep release accepted %s`: %w", what, name, render.CommandLine(q.Product), catalog.ErrNotFound)
+		return api.Acceptances{}, errmsg.Errorf(catalog.ErrNotFound, "no accepted gap matches the %s %.80q; list them with `symkeep release accepted %s`", what, name, render.CommandLine(q.Product))
 	}
 	if len(list) == 0 && (q.Version != "" || len(q.Patterns) == 0) {
 		return notFound("version", q.Version)

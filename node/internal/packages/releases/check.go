@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/numbering"
@@ -21,7 +22,7 @@ import (
 // CheckRelease returns the gaps of a version. The error wraps catalog.ErrNotFound if no package has the version.
 func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.Release, error) {
 	if err := checkRequest(q); err != nil {
-		return api.Release{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return api.Release{}, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	behind := s.behind(ctx)
 	var selected *selection
@@ -33,7 +34,7 @@ func (s *Service) CheckRelease(ctx context.Context, q api.ReleaseRequest) (api.R
 		return err
 	})
 	if behind != "" && errors.Is(err, catalog.ErrNotFound) {
-		err = fmt.Errorf("the version was not found, but this node may be out of date: %s: %w", behind, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "the version was not found, but this node may be out of date: %s", behind)
 	}
 	if err != nil {
 		return api.Release{}, err

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
@@ -46,17 +47,17 @@ type buildName struct{ product, version string }
 func (s *Service) RecordDependencies(ctx context.Context, q api.ReleaseRequest) (api.ReleaseDependencies, error) {
 	var out api.ReleaseDependencies
 	if err := checkRequest(q); err != nil {
-		return out, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	if len(q.Shipped) == 0 {
-		return out, fmt.Errorf("the request lists no shipped files: %w", catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "the request lists no shipped files")
 	}
 	if err := s.cluster.ConfirmApplied(ctx); err != nil {
 		return out, err
 	}
 	found, sh, err := s.loadDependencies(ctx, q)
 	if errors.Is(err, errTooLarge) {
-		return out, fmt.Errorf("the version contains %v: %w", err, catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "the version contains %v", err)
 	}
 	if err != nil {
 		return out, err

@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
@@ -32,7 +32,7 @@ func (s *Service) ListDependencies(ctx context.Context, q api.DependenciesReques
 // one is unknown. The caller has checked the permission to change the product.
 func (s *Service) WithdrawDependencies(ctx context.Context, q api.DependenciesRequest) (out api.RecordedDependencies, err error) {
 	if len(q.Files) == 0 && !q.Inherited {
-		return out, fmt.Errorf("the request lists no files: %w", catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "the request lists no files")
 	}
 	recorded, err := s.recordedDependencies(ctx, q)
 	if err != nil {
@@ -68,7 +68,7 @@ func (r keptRecords) all() []catalog.Dependency { return slices.Concat(r.own, r.
 // recordedDependencies returns the current records of a version that the request may read.
 func (s *Service) recordedDependencies(ctx context.Context, q api.DependenciesRequest) (keptRecords, error) {
 	if q.Product == "" || q.Version == "" {
-		return keptRecords{}, fmt.Errorf("both a product and a version are required: %w", catalog.ErrInvalid)
+		return keptRecords{}, errmsg.Errorf(catalog.ErrInvalid, "both a product and a version are required")
 	}
 	if err := s.cluster.ConfirmApplied(ctx); err != nil {
 		return keptRecords{}, err
@@ -117,8 +117,8 @@ func (r keptRecords) selectedBy(q api.DependenciesRequest) (keptRecords, error) 
 	}
 	for _, file := range q.Files {
 		if !known[strings.ToLower(file)] {
-			return keptRecords{}, fmt.Errorf("%s %s has no recorded dependency %.80q; use a name or ID that `symkeep release dependencies` lists: %w",
-				q.Product, q.Version, file, catalog.ErrNotFound)
+			return keptRecords{}, errmsg.Errorf(catalog.ErrNotFound, "%s %s has no recorded dependency %.80q; use a name or ID that `symkeep release dependencies` lists",
+				q.Product, q.Version, file)
 		}
 	}
 	stays := func(d catalog.Dependency) bool { return !wanted[strings.ToLower(d.Name)] && !wanted[dependencyID(d)] }

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 )
 
@@ -145,7 +146,7 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 	if p := products[name]; p != nil {
 		return p, nil
 	}
-	return nil, fmt.Errorf("there are no packages for product %.80q; %s: %w", name, productAdvice(products, name), catalog.ErrNotFound)
+	return nil, errmsg.Errorf(catalog.ErrNotFound, "there are no packages for product %.80q; %s", name, productAdvice(products, name))
 }
 
 // productAdvice helps to find the product that was meant by an unknown name.
@@ -173,5 +174,5 @@ func (p *product) findVersion(name string) (*version, error) {
 	if len(similar) > 0 {
 		advice = "similar versions are " + strings.Join(similar, ", ")
 	}
-	return nil, fmt.Errorf("product %s has no version %.80q; %s: %w", p.name, name, advice, catalog.ErrNotFound)
+	return nil, errmsg.Errorf(catalog.ErrNotFound, "product %s has no version %.80q; %s", p.name, name, advice)
 }

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A selection is the input of a check. Its versions are copies, and share their lists with the index, which never changes those.
@@ -59,7 +60,7 @@ func (s *Service) selectVersions(products map[string]*product, q api.ReleaseRequ
 		return nil, err
 	}
 	if !previous.isGood() {
-		return nil, fmt.Errorf("cannot compare with version %s because it has no good package: %w", q.Previous, catalog.ErrInvalid)
+		return nil, errmsg.Errorf(catalog.ErrInvalid, "cannot compare with version %s because it has no good package", q.Previous)
 	}
 	return newSelection(v, []*version{previous}), nil
 }

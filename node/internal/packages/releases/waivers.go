@@ -2,12 +2,12 @@ package releases
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/validate/exempt"
 )
 
@@ -46,7 +46,7 @@ func (s *Service) WaiversOf(ctx context.Context, product string) (exempt.Waivers
 // WaivedFiles lets a client apply the acceptances to files that it has not pushed yet.
 func (s *Service) WaivedFiles(ctx context.Context, q api.WaivedRequest) (api.WaivedFiles, error) {
 	if err := checkRequest(api.ReleaseRequest{Product: q.Product, Version: q.Version, Shipped: q.Files}); err != nil {
-		return api.WaivedFiles{}, fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return api.WaivedFiles{}, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	s.behind(ctx) // waits for the catalog to catch up, because another node may have just stored an acceptance
 	out := api.WaivedFiles{Paths: []string{}}

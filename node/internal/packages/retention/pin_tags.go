@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm/view"
@@ -43,7 +44,7 @@ func checkNewPatterns(list, stored []string) error {
 			continue
 		}
 		if entry == catalog.ExcludeTags("") {
-			return fmt.Errorf("a ! must be followed directly by a tag pattern, as in !*nightly*: %w", catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "a ! must be followed directly by a tag pattern, as in !*nightly*")
 		}
 		if err := catalog.CheckTagPattern(entry); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -161,8 +162,8 @@ func (s *Service) checkFilters(rules []catalog.RetentionRule) error {
 	for _, r := range rules {
 		filter := r.MisreadFilter()
 		if filter != "" && !slices.Contains(s.fsm.Settings().Retention, r) {
-			return fmt.Errorf("the filter %q was sent as a product or branch name, so the rule would match too many packages; "+
-				"upgrade the client, and write the filter as a separate field: %w", filter, catalog.ErrInvalid)
+			return errmsg.Errorf(catalog.ErrInvalid, "the filter %q was sent as a product or branch name, so the rule would match too many packages; "+
+				"upgrade the client, and write the filter as a separate field", filter)
 		}
 	}
 	return nil
@@ -177,7 +178,7 @@ func (s *Service) PreviewRetention(ctx context.Context, r api.RetentionRequest) 
 	}
 	limit := cmp.Or(r.Limit, listedUsual)
 	if limit < 0 || limit > api.MaxRetentionPreview {
-		return api.RetentionPreview{}, fmt.Errorf("cannot list %d packages: the limit must be between 0 and %d: %w", limit, api.MaxRetentionPreview, catalog.ErrInvalid)
+		return api.RetentionPreview{}, errmsg.Errorf(catalog.ErrInvalid, "cannot list %d packages: the limit must be between 0 and %d", limit, api.MaxRetentionPreview)
 	}
 	out := api.RetentionPreview{Listed: []api.RetentionDecision{}, ByRule: make([]api.RetentionCount, len(settings.Retention)+1)}
 	if out.Retention, err = s.describeChange(ctx, s.fsm.Settings(), settings); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/packages/deletion"
@@ -69,7 +70,7 @@ func (s *Service) runRound(ctx context.Context) catalog.RetentionRounds {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		r.Stopped = fmt.Sprintf("%.200s", catalog.Text(err))
+		r.Stopped = fmt.Sprintf("%.200s", errmsg.Line(err))
 		s.log.Warn("retention run stopped early, will run again tomorrow", "deleted", r.Deleted, "err", err)
 	case r.Deleted > 0:
 		s.log.Info("retention rules applied", "deleted", r.Deleted)
@@ -146,7 +147,7 @@ func (r *round) deletePackage(ctx context.Context, p *plan, e *entry) error {
 	details, _ := json.Marshal(map[string]string{"product": e.product, "version": e.version, "branch": e.branch, "rule": rule, "reason": e.why})
 	record := audit.Entry{Time: cmd.At, Action: "retention delete", Object: string(e.id), Details: details, Outcome: audit.Done, Origin: catalog.Origin{User: deletedBy}}
 	if err != nil {
-		record.Outcome, record.Error = audit.Failed, catalog.Text(err)
+		record.Outcome, record.Error = audit.Failed, errmsg.Line(err)
 	} else {
 		r.deleted++
 		r.log.Info("package deleted", "package", e.id, "product", e.product, "version", e.version, "reason", cmd.Reason)

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Scoped is a Service that also answers scoped tokens, which may see how the rules affect their products. It builds their responses
@@ -31,7 +32,7 @@ func (s Scoped) PreviewRetention(ctx context.Context, r api.RetentionRequest) (a
 		return s.Service.PreviewRetention(ctx, r)
 	}
 	if r.UnpinOtherTags || r.Limit < 0 {
-		return api.RetentionPreview{}, fmt.Errorf("a scoped token can only preview rules and tag patterns, with a limit of 0 or more: %w", catalog.ErrInvalid)
+		return api.RetentionPreview{}, errmsg.Errorf(catalog.ErrInvalid, "a scoped token can only preview rules and tag patterns, with a limit of 0 or more")
 	}
 	settings, err := s.Changed(s.fsm.Settings(), r)
 	if err != nil {

@@ -10,7 +10,6 @@ package chunks
 import (
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/node/internal/cluster/members"
@@ -146,7 +146,7 @@ func (l located) Open(ctx context.Context, sum upload.SHA1) (r io.ReadCloser, er
 		r, err = l.fetch(ctx, holder, name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("chunk %s on node %s: %v: %w", sum, l.cfg.Members.NameOf(holder), err, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "chunk %s on node %s: %v", sum, l.cfg.Members.NameOf(holder), err)
 	}
 	return r, nil
 }

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/sys/sleep"
@@ -89,7 +90,7 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	case g.archives <- struct{}{}:
 		return func() { <-g.archives }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("this node is busy extracting %d other archives: try another node, or try again later: %w", maxArchives, catalog.ErrUnavailable)
+		return nil, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy extracting %d other archives: try another node, or try again later", maxArchives)
 	}
 }
 
@@ -174,7 +175,7 @@ func expand(ctx context.Context, dir *extract.Dir, name string, archive *io.Sect
 // unpackError wraps catalog.ErrInvalid if the packed bytes are at fault.
 func unpackError(err error) error {
 	if container.Faulty(err) {
-		return fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	return diskError(err)
 }
@@ -190,7 +191,7 @@ type requestBody struct{ io.Reader }
 func (b requestBody) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
 	if err != nil && err != io.EOF && !errors.Is(err, catalog.ErrInvalid) { //nolint:errorlint // a wrapped io.EOF means that the connection ended early
-		err = fmt.Errorf("the request body is truncated: %v: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "the request body is truncated: %v", err)
 	}
 	return n, err
 }
@@ -219,7 +220,7 @@ func checkMembers(name string, members []extract.File) error {
 		return nil
 	}
 	text := strings.Join(reasons[:min(len(reasons), maxRefused)], "; ")
-	return fmt.Errorf("archive %q: no files were added, because %d of them cannot be stored in a package: %s: %w", name, len(reasons), text, catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "archive %q: no files were added, because %d of them cannot be stored in a package: %s", name, len(reasons), text)
 }
 
 // storeMembers stores a blob for every useful file. It returns which of the blobs the cluster already had.
@@ -318,7 +319,7 @@ func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, mem
 		case !ok:
 			fresh = append(fresh, api.FileEntry{Path: m.Path, Size: m.Size, SHA256: m.SHA256, Source: m.Source})
 		case have != m.SHA256:
-			return 0, nil, fmt.Errorf("package %s already contains a different file named %q (SHA-256 %s): upload the archive under another name: %w", id, m.Path, have, catalog.ErrInvalid)
+			return 0, nil, errmsg.Errorf(catalog.ErrInvalid, "package %s already contains a different file named %q (SHA-256 %s): upload the archive under another name", id, m.Path, have)
 		}
 	}
 	return first, fresh, nil

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -38,7 +39,7 @@ func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchRe
 	waiting, cancel := context.WithTimeout(ctx, maxBatchWait)
 	defer cancel()
 	if err := g.batchFiles.Acquire(waiting, int64(len(files))); err != nil {
-		return upload.BatchResult{}, fmt.Errorf("this node is busy with other batches: try again later: %w", catalog.ErrUnavailable)
+		return upload.BatchResult{}, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other batches: try again later")
 	}
 	defer g.batchFiles.Release(int64(len(files)))
 	if err := g.storeBatch(ctx, files); err != nil {
@@ -74,11 +75,11 @@ func (g *Ingester) neededFiles(ctx context.Context, b upload.Batch, blobs []uplo
 			return nil, err
 		}
 		if content.to != f.Size {
-			return nil, fmt.Errorf("file %q: the batch contains only %d of its %d bytes: %w", f.Path, content.to, f.Size, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "file %q: the batch contains only %d of its %d bytes", f.Path, content.to, f.Size)
 		}
 		total += f.Size
 		if total > upload.MaxPartRaw {
-			return nil, fmt.Errorf("package %s: the batch exceeds the limit of %d uncompressed bytes: %w", b.Package, upload.MaxPartRaw, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "package %s: the batch exceeds the limit of %d uncompressed bytes", b.Package, upload.MaxPartRaw)
 		}
 		key := sessionKey{digest: f.SHA256, length: f.Size, parts: b.Encoding, prover: g.proverOf(b.Package, f.SHA256)}
 		if _, held := g.receiptFor(key); !held {

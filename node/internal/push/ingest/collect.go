@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
@@ -35,7 +36,7 @@ type part struct {
 // parsePart determines the range that a part covers, and checks that it lies within its file. The error wraps catalog.ErrInvalid.
 func parsePart(p upload.Part, f catalog.File, body []byte) (part, error) {
 	invalid := func(cause error) error {
-		return fmt.Errorf("file %q: part at offset %d: %v: %w", f.Path, p.Offset, cause, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "file %q: part at offset %d: %v", f.Path, p.Offset, cause)
 	}
 	length := int64(len(body))
 	if p.Encoding == upload.MSZIP {
@@ -110,7 +111,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 // partError explains an error of writePart to the client.
 func partError(f catalog.File, err error) error {
 	if errors.Is(err, cab.ErrCorrupt) {
-		return fmt.Errorf("file %q: upload rejected: %v: upload the file uncompressed: %w", f.Path, err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "file %q: upload rejected: %v: upload the file uncompressed", f.Path, err)
 	}
 	return fmt.Errorf("blob %s: %w", f.SHA256, diskError(err))
 }
@@ -122,7 +123,7 @@ func (g *Ingester) queueEarly(s *session, p part) error {
 		reserved = g.earlyBytes.TryAcquire(int64(len(p.body)))
 	}
 	if !reserved {
-		return fmt.Errorf("blob %s: not enough memory to buffer the out-of-order part at offset %d: send the part at offset %d first: %w", s.digest, p.from, s.acked(), catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: not enough memory to buffer the out-of-order part at offset %d: send the part at offset %d first", s.digest, p.from, s.acked())
 	}
 	s.early = append(s.early, p)
 	slices.SortFunc(s.early, func(a, b part) int { return cmp.Compare(a.from, b.from) })

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -33,7 +34,7 @@ func (g *Ingester) CommitPackage(ctx context.Context, id catalog.PackageID, r ap
 		return g.proposeCommit(ctx, id, r)
 	}
 	if p.Files == 0 && r.Files == 0 {
-		return api.CommitResponse{}, fmt.Errorf("package %s: nothing to commit: it contains no symbol files or executables: %w", id, catalog.ErrConflict)
+		return api.CommitResponse{}, errmsg.Errorf(catalog.ErrConflict, "package %s: nothing to commit: it contains no symbol files or executables", id)
 	}
 	lacking, err := g.confirmCopies(ctx, p)
 	if err != nil || len(lacking) > 0 {

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -65,7 +66,7 @@ func (f keptFile) ReadAt(p []byte, off int64) (int, error) {
 // Add implements upload.Draft.
 func (d *draft) Add(ctx context.Context, path string, r io.Reader) error {
 	if err := catalog.CheckPath(path); err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	f, err := d.receiveFile(path, r, catalog.MaxFileBytes)
 	if err != nil {
@@ -105,14 +106,14 @@ func (d *draft) AddSource(source string, r io.Reader) error {
 	source = symid.CleanSource(source)
 	path := validate.SourcePath(source)
 	if err := errors.Join(symid.CheckSource(source), catalog.CheckPath(path)); err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	}
 	if _, ok := d.digests[path]; ok {
 		return nil
 	}
 	if d.sources >= catalog.MaxSourceFiles || d.sourceBytes >= catalog.MaxSourceBytes {
-		return fmt.Errorf("source file %q: a package is limited to %d source files and %d bytes of source code: %w",
-			source, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes), catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "source file %q: a package is limited to %d source files and %d bytes of source code",
+			source, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes))
 	}
 	f, err := d.receiveFile(path, r, catalog.MaxSourceFile)
 	if err != nil {
@@ -130,7 +131,7 @@ func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f extract.Fi
 		return f, fmt.Errorf("file %q: %w", path, err)
 	}
 	if f.Size == 0 {
-		return f, errors.Join(fmt.Errorf("%v: %w", emptyError(path), catalog.ErrInvalid), os.Remove(f.Local))
+		return f, errors.Join(errmsg.Errorf(catalog.ErrInvalid, "%v", emptyError(path)), os.Remove(f.Local))
 	}
 	f.Path, f.SHA256 = path, catalog.Digest(hash.Sum(nil))
 	return f, nil
@@ -140,7 +141,7 @@ func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f extract.Fi
 func (d *draft) receive(r io.Reader, limit int64) (local string, size int64, err error) {
 	local, size, err = d.dir.Keep(requestBody{io.LimitReader(r, limit+1)})
 	if size > limit {
-		err = errors.Join(fmt.Errorf("the file exceeds the limit of %d bytes: %w", limit, catalog.ErrInvalid), os.Remove(local))
+		err = errors.Join(errmsg.Errorf(catalog.ErrInvalid, "the file exceeds the limit of %d bytes", limit), os.Remove(local))
 	}
 	return local, size, diskError(err)
 }
@@ -163,7 +164,7 @@ func (d *draft) releaseTurn() {
 // add lists files, each path once.
 func (d *draft) add(files ...extract.File) error {
 	if n := len(d.files) + len(files); n > catalog.MaxFiles {
-		return fmt.Errorf("too many files: %d, the limit is %d: %w", n, catalog.MaxFiles, catalog.ErrInvalid)
+		return errmsg.Errorf(catalog.ErrInvalid, "too many files: %d, the limit is %d", n, catalog.MaxFiles)
 	}
 	for _, f := range files {
 		if other, ok := d.digests[f.Path]; ok && other != f.SHA256 {

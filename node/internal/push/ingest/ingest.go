@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/fault"
@@ -101,7 +102,7 @@ type opening struct {
 func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error) {
 	r := o.OpenRequest
 	if r.IdempotencyKey == "" {
-		return api.OpenResponse{}, fmt.Errorf("idempotency key is empty: send a random key for each push: %w", catalog.ErrInvalid)
+		return api.OpenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "idempotency key is empty: send a random key for each push")
 	}
 	if err := g.refuses(); err != nil {
 		return api.OpenResponse{}, err
@@ -139,15 +140,15 @@ func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error
 // checkReopened returns an error if the idempotency key of a request belongs to another push.
 func checkReopened(ctx context.Context, p catalog.Package, r api.OpenRequest, policy catalog.Policy) error {
 	if t := access.CallerOf(ctx).Token; !t.Hash.IsZero() && !t.MayChange(p.Product) {
-		return fmt.Errorf("idempotency key %q is already in use: use a new key for each push: %w", r.IdempotencyKey, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q is already in use: use a new key for each push", r.IdempotencyKey)
 	}
 	if p.Product != r.Product || p.Version != r.Version {
-		return fmt.Errorf("idempotency key %q was already used for package %s (%q version %q), but this push is for %q version %q: use a new key for each push: %w",
-			r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q was already used for package %s (%q version %q), but this push is for %q version %q: use a new key for each push",
+			r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version)
 	}
 	if has := catalog.PolicyOf(p.Policy); !has.Equal(policy) {
-		return fmt.Errorf("idempotency key %q was already used for package %s with the policy %q, but this push has the policy %q: use a new key for each push: %w",
-			r.IdempotencyKey, p.ID, has, policy, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q was already used for package %s with the policy %q, but this push has the policy %q: use a new key for each push",
+			r.IdempotencyKey, p.ID, has, policy)
 	}
 	return nil
 }
@@ -171,7 +172,7 @@ func (g *Ingester) sourceReport(ctx context.Context, r api.OpenRequest) catalog.
 // AddFiles adds files to an open package, and returns the digests of the blobs that the client has to upload.
 func (g *Ingester) AddFiles(ctx context.Context, id catalog.PackageID, r api.AddFilesRequest) (api.AddFilesResponse, error) {
 	if len(r.Files) > api.MaxFilesPerRequest {
-		return api.AddFilesResponse{}, fmt.Errorf("package %s: too many files in one request: %d, the limit is %d: %w", id, len(r.Files), api.MaxFilesPerRequest, catalog.ErrInvalid)
+		return api.AddFilesResponse{}, errmsg.Errorf(catalog.ErrInvalid, "package %s: too many files in one request: %d, the limit is %d", id, len(r.Files), api.MaxFilesPerRequest)
 	}
 	if err := g.refuses(); err != nil {
 		return api.AddFilesResponse{}, err
@@ -224,7 +225,7 @@ func (g *Ingester) RenewLease(ctx context.Context, id catalog.PackageID) error {
 func (g *Ingester) openPackage(ctx context.Context, id catalog.PackageID) (catalog.Package, error) {
 	p, err := cluster.FindRow(ctx, g.cluster, func() (catalog.Package, error) { return g.fsm.Package(id) })
 	if err == nil && p.State != catalog.StateOpen {
-		err = fmt.Errorf("package %s is %s and no longer accepts files: %w", p.ID, p.State, catalog.ErrConflict)
+		err = errmsg.Errorf(catalog.ErrConflict, "package %s is %s and no longer accepts files", p.ID, p.State)
 	}
 	return p, err
 }

@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/raftfsm"
@@ -102,7 +102,7 @@ func (g *Ingester) requireGood(ctx context.Context, id catalog.PackageID) error 
 	}
 	p, err := g.fsm.Package(id)
 	if err == nil && p.State != catalog.StateGood {
-		return fmt.Errorf("package %s is %s; only the files of good packages can be restored: %w", id, p.State, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only the files of good packages can be restored", id, p.State)
 	}
 	return err
 }

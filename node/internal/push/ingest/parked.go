@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/members"
 )
 
@@ -52,7 +53,7 @@ func (g *Ingester) ReadParkedFile(ctx context.Context, id catalog.PackageID, rea
 	defer cancel()
 	body, err := g.peers.ParkedFile(ctx, addr, id)
 	if err != nil {
-		return fmt.Errorf("package %s: upload the file again: %v: %w", id, err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "package %s: upload the file again: %v", id, err)
 	}
 	defer body.Close()
 	return read(body)

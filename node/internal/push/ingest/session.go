@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -111,7 +112,7 @@ func (g *Ingester) Sessions() int {
 }
 
 // errBusy says that another upload of the same blob has not ended in time.
-var errBusy = fmt.Errorf("another upload of this blob is in progress: %w", catalog.ErrUnavailable)
+var errBusy = errmsg.Errorf(catalog.ErrUnavailable, "another upload of this blob is in progress")
 
 // lockSession returns the locked session of a blob. The caller unlocks it. The wait is short, because the caller occupies
 // one of the slots for uploads, and its client may have disconnected.
@@ -185,7 +186,7 @@ func (t *sessionTable) findOrAdd(key sessionKey) (s, replaced *session, err erro
 	if len(sameLimit) >= maxSessions {
 		replaced = lockIdle(sameLimit)
 		if replaced == nil {
-			return nil, nil, fmt.Errorf("this node is busy with %d other uploads: try another node, or try again later: %w", maxSessions, catalog.ErrUnavailable)
+			return nil, nil, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with %d other uploads: try another node, or try again later", maxSessions)
 		}
 		delete(t.sessions, replaced.sessionKey)
 	}

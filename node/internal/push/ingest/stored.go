@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 )
@@ -72,7 +73,7 @@ func (d *draft) addCopy(ctx context.Context, f catalog.File) error {
 	defer blob.Close()
 	packed, err := cab.Open(blob, blob.Size())
 	if err != nil {
-		return fmt.Errorf("stored file %q: %v: %w", f.Path, err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "stored file %q: %v", f.Path, err)
 	}
 	content := packed.Range(0, f.Size)
 	defer content.Close()

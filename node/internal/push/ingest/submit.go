@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/sys/fault"
 )
@@ -86,7 +86,7 @@ func (g *Ingester) OpenUpload(ctx context.Context, about upload.Description) (ap
 func (g *Ingester) FindUpload(ctx context.Context, product, key string) (catalog.Package, error) {
 	p, _, err := g.lastWithKey(ctx, product, key)
 	if err == nil && p.ID == "" {
-		err = fmt.Errorf("upload for product %.80q: %w", product, catalog.ErrNotFound)
+		err = errmsg.Errorf(catalog.ErrNotFound, "upload for product %.80q", product)
 	}
 	return p, err
 }
@@ -135,5 +135,5 @@ func (g *Ingester) commitFiles(ctx context.Context, id catalog.PackageID, files 
 			}
 		}
 	}
-	return fmt.Errorf("package %s: its files are not stored on enough nodes: upload them again: %w", id, catalog.ErrUnavailable)
+	return errmsg.Errorf(catalog.ErrUnavailable, "package %s: its files are not stored on enough nodes: upload them again", id)
 }

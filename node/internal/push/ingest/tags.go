@@ -1,12 +1,12 @@
 package ingest
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // tagsToStore returns the labels and the further tags of a new package. If the catalog cannot store all tags, one that pins the package
@@ -14,7 +14,7 @@ import (
 func (g *Ingester) tagsToStore(r api.OpenRequest) (map[string]string, catalog.CommitTags, error) {
 	label := r.Labels[catalog.LabelTag]
 	if label == "" && len(r.OtherTags) > 0 {
-		return nil, catalog.CommitTags{}, fmt.Errorf("other_tags requires a tag label: send one of the tags as that label: %w", catalog.ErrInvalid)
+		return nil, catalog.CommitTags{}, errmsg.Errorf(catalog.ErrInvalid, "other_tags requires a tag label: send one of the tags as that label")
 	}
 	settings := g.fsm.Settings()
 	var pinning, rest []string

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/durable"
@@ -57,8 +58,8 @@ func (g *Ingester) listedFile(ctx context.Context, u upload.Blob) (catalog.File,
 		return catalog.File{}, err
 	}
 	if u.Length != 0 && u.Length != f.Size {
-		return catalog.File{}, fmt.Errorf("blob %s: the upload is %d bytes, but package %s lists a size of %d: the file has changed, so push again: %w",
-			u.Digest, u.Length, u.Package, f.Size, catalog.ErrInvalid)
+		return catalog.File{}, errmsg.Errorf(catalog.ErrInvalid, "blob %s: the upload is %d bytes, but package %s lists a size of %d: the file has changed, so push again",
+			u.Digest, u.Length, u.Package, f.Size)
 	}
 	return f, nil
 }
@@ -90,7 +91,7 @@ func (g *Ingester) Upload(ctx context.Context, u upload.Blob, body io.Reader) (c
 		return catalog.Receipt{}, err
 	}
 	if f.Size == 0 {
-		return catalog.Receipt{}, fmt.Errorf("file %q is empty, so debuggers cannot use it: %w", f.Path, catalog.ErrInvalid)
+		return catalog.Receipt{}, errmsg.Errorf(catalog.ErrInvalid, "file %q is empty, so debuggers cannot use it", f.Path)
 	}
 	u.Prover = g.proverOf(u.Package, u.Digest)
 	if r, ok := g.receiptFor(blobKey(u, f)); ok {
@@ -146,7 +147,7 @@ func discardAcked(u *upload.Blob, acked int64, body io.Reader) error {
 	}
 	n, err := io.CopyN(io.Discard, body, acked-u.Offset)
 	if u.Offset += n; err != nil {
-		return fmt.Errorf("blob %s: the request body was truncated at byte %d, before the resume offset %d: %v: %w", u.Digest, u.Offset, acked, err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: the request body was truncated at byte %d, before the resume offset %d: %v", u.Digest, u.Offset, acked, err)
 	}
 	return nil
 }
@@ -159,7 +160,7 @@ func (g *Ingester) limitPacking(ctx context.Context, work func() error) error {
 		defer func() { <-g.packing }()
 		return work()
 	case <-ctx.Done():
-		return fmt.Errorf("this node is busy compressing %d other uploads: %w", maxPacking, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "this node is busy compressing %d other uploads", maxPacking)
 	}
 }
 
@@ -190,14 +191,14 @@ func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f cat
 			break
 		}
 		if rerr != nil {
-			return fmt.Errorf("blob %s: the upload was interrupted after %d of %d bytes: %v: %w", u.Digest, s.acked(), s.length, rerr, catalog.ErrUnavailable)
+			return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: the upload was interrupted after %d of %d bytes: %v", u.Digest, s.acked(), s.length, rerr)
 		}
 		if s.tooSlow(began, u.Offset) {
 			return fmt.Errorf("blob %s: %w", u.Digest, errBusy)
 		}
 	}
 	if got := s.acked(); got < s.length {
-		return fmt.Errorf("blob %s: received only %d of %d bytes: send the rest: %w", u.Digest, got, s.length, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: received only %d of %d bytes: send the rest", u.Digest, got, s.length)
 	}
 	defer g.endSession(s)
 	return g.complete(ctx, s, f)
@@ -227,8 +228,8 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 		return info, fmt.Errorf("blob %s: %w", s.digest, diskError(err))
 	}
 	if catalog.Digest(info.RawSHA256) != s.digest {
-		return info, fmt.Errorf("file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again: %w",
-			f.Path, info.RawSHA256, s.digest, catalog.ErrInvalid)
+		return info, errmsg.Errorf(catalog.ErrInvalid, "file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again",
+			f.Path, info.RawSHA256, s.digest)
 	}
 	if s.prover != "" {
 		g.proofs.add(s.prover, s.digest)
@@ -240,9 +241,9 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: %s: %w", err, blobstore.FullAdvice, catalog.ErrFull)
+		return errmsg.Errorf(catalog.ErrFull, "%v: %s", err, blobstore.FullAdvice)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: this node's disk is failing, so push to another node: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "%w: this node's disk is failing, so push to another node", err)
 	}
 	return err
 }

@@ -9,7 +9,6 @@ package unfinished
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -19,6 +18,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 )
 
@@ -104,7 +104,7 @@ func (s *Store) Expect(id catalog.PackageID, names ...catalog.Digest) ([]bool, e
 		e := s.entries[name]
 		if e == nil || !slices.Contains(e.needed, u) {
 			if s.expected >= maxExpected {
-				return nil, fmt.Errorf("this node has reached its limit of %d parts for unfinished uploads: try again later: %w", maxExpected, catalog.ErrUnavailable)
+				return nil, errmsg.Errorf(catalog.ErrUnavailable, "this node has reached its limit of %d parts for unfinished uploads: try again later", maxExpected)
 			}
 			e = s.findOrAdd(name)
 			e.needed, e.expires, u.entries = append(e.needed, u), time.Time{}, append(u.entries, e)
@@ -137,7 +137,7 @@ func (s *Store) Open(name catalog.Digest) (*os.File, int64, error) {
 		}
 		s.forget(name, f) // Put has replaced the file, or somebody has deleted it
 	}
-	return nil, 0, fmt.Errorf("uploaded file %s: %w", name, catalog.ErrNotFound)
+	return nil, 0, errmsg.Errorf(catalog.ErrNotFound, "uploaded file %s", name)
 }
 
 // find returns the file with a name, and records that its uploads make progress.
@@ -187,9 +187,9 @@ func (e *entry) detach() file {
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("%v: free up disk space on this node, or upload to another node: %w", err, catalog.ErrFull)
+		return errmsg.Errorf(catalog.ErrFull, "%v: free up disk space on this node, or upload to another node", err)
 	case errors.As(err, new(*fs.PathError)):
-		return fmt.Errorf("this node's disk is failing: %v: %w", err, catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "this node's disk is failing: %v", err)
 	}
 	return err
 }

@@ -2,11 +2,11 @@ package validation
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/validate"
@@ -80,7 +80,7 @@ func (v *Validator) askResults(ctx context.Context, peers []catalog.Member, file
 // Results returns the results that this node has stored, for another member.
 func (v *Validator) Results(_ context.Context, r peerapi.ResultsRequest) (out peerapi.ResultsResponse, err error) {
 	if len(r.Files) > peerapi.MaxResults {
-		return out, fmt.Errorf("validation results were requested for %d files, but the limit is %d: %w", len(r.Files), peerapi.MaxResults, catalog.ErrInvalid)
+		return out, errmsg.Errorf(catalog.ErrInvalid, "validation results were requested for %d files, but the limit is %d", len(r.Files), peerapi.MaxResults)
 	}
 	for _, f := range r.Files {
 		out.Entries = append(out.Entries, v.known.Get(f.SHA256, f.Variant))

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -98,9 +99,9 @@ func (w *Watch) FullError() error {
 		if d.sp.Level() != blobstore.LevelReadOnly {
 			continue
 		}
-		return fmt.Errorf("node %s: %.1f%% of the %d bytes on the disk containing %s are used, "+
-			"and above %.0f%% the node rejects changes that grow the catalog; %s: %w",
-			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, blobstore.FullAdvice, catalog.ErrFull)
+		return errmsg.Errorf(catalog.ErrFull, "node %s: %.1f%% of the %d bytes on the disk containing %s are used, "+
+			"and above %.0f%% the node rejects changes that grow the catalog; %s",
+			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, blobstore.FullAdvice)
 	}
 	return nil
 }

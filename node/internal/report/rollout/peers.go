@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/node/internal/cluster/fanout"
 	"symkeep/node/internal/cluster/members"
@@ -148,13 +149,13 @@ func (p *Probe) Reach(ctx context.Context, r peerapi.ReachRequest) error {
 		err = fmt.Errorf("node %s responded instead", status.Name)
 	}
 	if err != nil {
-		return fmt.Errorf("peer address %s: %v: %w", r.PeerAddr, err, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "peer address %s: %v", r.PeerAddr, err)
 	}
 	if err := p.cfg.Gossip.ReachTCP(ctx, r.GossipAddr); err != nil {
-		return fmt.Errorf("%v: %w", err, catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "%v", err)
 	}
 	if !p.cfg.Members.Alive(r.Node) {
-		return fmt.Errorf("gossip still reports it as dead: %w", catalog.ErrConflict)
+		return errmsg.Errorf(catalog.ErrConflict, "gossip still reports it as dead")
 	}
 	return nil
 }

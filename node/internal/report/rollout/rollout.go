@@ -10,7 +10,6 @@ package rollout
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 
 	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/fanout"
@@ -122,7 +122,7 @@ func (p *Probe) checkCatalog(ctx context.Context) error {
 		return err
 	}
 	if _, err := p.cfg.Members.Named(string(p.cfg.Self)); err != nil {
-		return fmt.Errorf("this node is not a member yet: %w", catalog.ErrUnavailable)
+		return errmsg.Errorf(catalog.ErrUnavailable, "this node is not a member yet")
 	}
 	return nil
 }

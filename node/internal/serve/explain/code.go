@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/view"
@@ -60,7 +61,7 @@ func (f *finder) compare(ctx context.Context, q *question, local api.LocalFile) 
 		case errors.Is(err, context.DeadlineExceeded):
 			result = unknownCode("the server is still reading the pushed file, so try again in a minute")
 		case err != nil:
-			result = unknownCode("the server cannot read the pushed file: " + catalog.Text(err))
+			result = unknownCode("the server cannot read the pushed file: " + errmsg.Line(err))
 		case comparison == fingerprint.Same:
 			return api.CodeComparison{Match: api.CodeSame, Pushed: digest,
 				Text: "this file has the same code and data as the pushed one, but other symbols, debug information or signatures"}, nil

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/symid"
@@ -79,7 +79,7 @@ func (e *Explainer) findKeys(ctx context.Context, queries []api.FindQuery) ([]ap
 	for i, q := range queries {
 		parsed, err := symid.ParseQuery(q.Q)
 		if err != nil {
-			return nil, fmt.Errorf("find: %v: %w", err, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "find: %v", err)
 		}
 		all[i] = newQuestion(q, parsed)
 	}
@@ -149,7 +149,7 @@ func (e *Explainer) Behind(ctx context.Context) string {
 }
 
 func whyBehind(err error) string {
-	return strings.TrimSuffix(catalog.Text(err), ": "+catalog.ErrUnavailable.Error())
+	return errmsg.Line(err)
 }
 
 // A finder answers the queries of one request.

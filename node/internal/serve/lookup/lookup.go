@@ -7,11 +7,11 @@ package lookup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/node/internal/cluster/members"
@@ -23,7 +23,7 @@ const Timeout = 2 * time.Second
 
 // ErrUndecided says that no node can tell whether a key exists. The HTTP server closes the connection
 // then, and the debugger asks again.
-var ErrUndecided = fmt.Errorf("no node can confirm that the key does not exist: %w", catalog.ErrUnavailable)
+var ErrUndecided = errmsg.Errorf(catalog.ErrUnavailable, "no node can confirm that the key does not exist")
 
 // A Locator finds files by key. It is safe for concurrent use.
 type Locator struct {
@@ -178,7 +178,7 @@ func (l *Locator) findIndexed(scope catalog.Scope, index []symid.IndexKey) (cata
 	}
 	c, found, err := l.find(scope, keys)
 	if err != nil {
-		err = fmt.Errorf("%w: %w", err, catalog.ErrUnavailable)
+		err = errmsg.Errorf(catalog.ErrUnavailable, "%w", err)
 	}
 	return c, found, err
 }
@@ -223,7 +223,7 @@ func (l *Locator) LookupKeys(ctx context.Context, keys []symid.IndexKey) (peerap
 		c, found, err = l.findConfirmed(ctx, keys)
 	}
 	if err != nil {
-		return peerapi.LookupResponse{}, fmt.Errorf("%v: %w", err, catalog.ErrUnavailable)
+		return peerapi.LookupResponse{}, errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 	}
 	r := peerapi.LookupResponse{Index: l.fsm.AppliedIndex(), Candidates: []catalog.Candidate{}}
 	if found {

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/view"
 )
@@ -31,7 +32,7 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 	case "buildid":
 		id, err := symid.ParseBuildID(value)
 		if err != nil {
-			return m, fmt.Errorf("metadata: %v: %w", err, catalog.ErrInvalid)
+			return m, errmsg.Errorf(catalog.ErrInvalid, "metadata: %v", err)
 		}
 		for _, a := range []symid.Artifact{symid.Executable, symid.Debuginfo} {
 			keys = append(keys, symid.BuildIDKey(id, a, "").Index())
@@ -45,7 +46,7 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 		}
 		base := path.Base(value)
 		if _, err := path.Match(value, ""); err != nil || value == "" || base == "/" || len(base) > symid.MaxName {
-			return m, fmt.Errorf("metadata: %s %.200q: expected a path: %w", key, value, catalog.ErrInvalid)
+			return m, errmsg.Errorf(catalog.ErrInvalid, "metadata: %s %.200q: expected a path", key, value)
 		}
 		var whole bool
 		var err error
@@ -54,7 +55,7 @@ func (l *Locator) Metadata(ctx context.Context, key, value string) (api.Metadata
 		}
 		m.Complete = m.Complete && whole
 	default:
-		return m, fmt.Errorf("metadata: key %.40q: expected file, glob or buildid: %w", key, catalog.ErrInvalid)
+		return m, errmsg.Errorf(catalog.ErrInvalid, "metadata: key %.40q: expected file, glob or buildid", key)
 	}
 	for _, k := range keys {
 		if ctx.Err() != nil {

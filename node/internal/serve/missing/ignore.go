@@ -2,12 +2,12 @@ package missing
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -35,7 +35,7 @@ func ChangedPatterns(old []string, r api.IgnoreRequest) ([]string, error) {
 	next := slices.Clone(old)
 	for _, p := range r.Add {
 		if p = strings.TrimSpace(p); strings.Trim(p, "*") == "" {
-			return nil, fmt.Errorf("pattern %q: expected a file name such as ntdll.pdb, or a pattern such as driver*.pdb: %w", p, catalog.ErrInvalid)
+			return nil, errmsg.Errorf(catalog.ErrInvalid, "pattern %q: expected a file name such as ntdll.pdb, or a pattern such as driver*.pdb", p)
 		}
 		if !slices.ContainsFunc(next, equalsFold(p)) {
 			next = append(next, p)

@@ -3,13 +3,13 @@ package missing
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/serve/misses"
 	"symkeep/node/internal/cluster/members"
@@ -135,7 +135,7 @@ func (s *Service) askMembers(ctx context.Context) (sum []misses.Miss, silent []s
 	all := [][]misses.Miss{s.counts.All(time.Now())}
 	for a := range members.Ask(ctx, s.members.Others(), func(ctx context.Context, m catalog.Member) ([]misses.Miss, error) {
 		if !s.members.Works(m.ID) {
-			return nil, fmt.Errorf("node %s is dead: %w", m.Name, catalog.ErrUnavailable)
+			return nil, errmsg.Errorf(catalog.ErrUnavailable, "node %s is dead", m.Name)
 		}
 		return s.peers.Misses(ctx, s.members.AddrOf(m))
 	}) {

@@ -4,7 +4,6 @@ package programs
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -12,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // systems are those for which symkeep is released, sorted.
@@ -66,8 +66,8 @@ func (s Installation) OpenProgram(ctx context.Context, system string) (*os.File,
 		p.Size = fi.Size()
 		return f, p, nil
 	}
-	return nil, api.Program{}, fmt.Errorf("no symkeep binary for %.40q: this node offers %s; nodes installed from the deb or rpm package offer all platforms: %w",
-		system, strings.Join(names, ", "), catalog.ErrNotFound)
+	return nil, api.Program{}, errmsg.Errorf(catalog.ErrNotFound, "no symkeep binary for %.40q: this node offers %s; nodes installed from the deb or rpm package offer all platforms",
+		system, strings.Join(names, ", "))
 }
 
 func (s Installation) path(system string) string {

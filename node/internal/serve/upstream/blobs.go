@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
@@ -50,7 +50,7 @@ func (s *Service) OpenBlob(ctx context.Context, d catalog.Digest) (deliver.Blob,
 	s.mu.Unlock()
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("blob %s from an upstream: no node is known to have it: %w", d, catalog.ErrNotFound)
+		return nil, errmsg.Errorf(catalog.ErrNotFound, "blob %s from an upstream: no node is known to have it", d)
 	case at.node != s.cfg.Self:
 		return remoteFile{s, d, at}, nil
 	}
@@ -192,7 +192,7 @@ func (r remoteFile) ReadAt(p []byte, off int64) (int, error) {
 	if n > 0 {
 		if err := r.read(p[:n], off); err != nil {
 			r.s.forget(r.digest)
-			return 0, fmt.Errorf("blob %s on node %s: %v: %w", r.digest, r.s.cfg.Members.NameOf(r.at.node), err, catalog.ErrUnavailable)
+			return 0, errmsg.Errorf(catalog.ErrUnavailable, "blob %s on node %s: %v", r.digest, r.s.cfg.Members.NameOf(r.at.node), err)
 		}
 	}
 	if n < len(p) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
@@ -79,7 +80,7 @@ func (s *Service) named(name string) (*server, error) {
 			return srv, nil
 		}
 	}
-	return nil, fmt.Errorf("unknown upstream %q: see `symkeep upstream list`: %w", name, catalog.ErrNotFound)
+	return nil, errmsg.Errorf(catalog.ErrNotFound, "unknown upstream %q: see `symkeep upstream list`", name)
 }
 
 // probe sends a probe, and waits up to a time for its result.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
@@ -30,7 +31,7 @@ func (s *Service) FindAtHome(ctx context.Context, q peerapi.UpstreamQuery) (peer
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
 	if err := q.Key.Valid(); err != nil {
-		return peerapi.UpstreamResult{}, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+		return peerapi.UpstreamResult{}, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 	}
 	if !slices.Equal(s.planOf(q).asks(), q.Asks) { // otherwise it does not matter that this node is behind, as during an election
 		if err := s.cfg.Catalog.WaitApplied(ctx, q.Index); err != nil {

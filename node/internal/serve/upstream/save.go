@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/upstream"
 	"symkeep/node/internal/child"
@@ -133,7 +134,7 @@ func (s *Service) checkSize(size int64) error {
 // checkRoom returns an error that wraps catalog.ErrFull if this node cannot cache any file.
 func (s *Service) checkRoom() error {
 	if s.cfg.CacheBytes == 0 {
-		return fmt.Errorf("node %s runs with --upstream-cache-bytes 0: %w", s.name(), catalog.ErrFull)
+		return errmsg.Errorf(catalog.ErrFull, "node %s runs with --upstream-cache-bytes 0", s.name())
 	}
 	return s.withNode(s.cfg.Store.AnswerError())
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -65,17 +66,17 @@ func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, err
 		return u, errUnfiltered(u)
 	}
 	if u.HasTokenInURL() && !isStored {
-		return u, fmt.Errorf("upstream %s: the URL contains a token, which would be stored in the catalog and its backups: "+
-			"remove /t/TOKEN, and pass the token with --secret: %w", u.Name, catalog.ErrInvalid)
+		return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: the URL contains a token, which would be stored in the catalog and its backups: "+
+			"remove /t/TOKEN, and pass the token with --secret", u.Name)
 	}
 	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
-		return u, fmt.Errorf("upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----): %w", u.Name, catalog.ErrInvalid)
+		return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----)", u.Name)
 	}
 	for _, name := range []string{u.Secret, u.ProxySecret} {
 		// The operator may have written the secret itself. So it is neither stored nor quoted in the error, which the audit log gets.
 		if _, err := s.cfg.Environment.Secret(name); name != "" && err != nil {
-			return u, fmt.Errorf("upstream %s: node %s cannot read a secret with this name: "+
-				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME: %w", u.Name, s.Node, catalog.ErrInvalid)
+			return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: node %s cannot read a secret with this name: "+
+				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME", u.Name, s.Node)
 		}
 	}
 	return u, nil
@@ -87,7 +88,7 @@ func errUnfiltered(u catalog.Upstream) error {
 	if !u.IsPreset() {
 		advice += ", or add --own if the server is yours"
 	}
-	return fmt.Errorf("upstream %s would receive the names of your binaries that were never pushed: %s: %w", u.Name, advice, catalog.ErrInvalid)
+	return errmsg.Errorf(catalog.ErrInvalid, "upstream %s would receive the names of your binaries that were never pushed: %s", u.Name, advice)
 }
 
 // RemoveUpstream removes an upstream. Nodes then delete its files from their caches.
@@ -140,7 +141,7 @@ func (s Settings) check(c raftfsm.Command) error {
 	if change, ok := c.(raftfsm.ChangePublicNames); ok {
 		feature = "changing the public names"
 		if unknown := catalog.PublicNames(change.Remove).Without(s.cfg.Catalog.PublicNames()); len(unknown) > 0 {
-			return fmt.Errorf("%q is not a public name; see `symkeep upstream public`: %w", unknown[0], catalog.ErrNotFound)
+			return errmsg.Errorf(catalog.ErrNotFound, "%q is not a public name; see `symkeep upstream public`", unknown[0])
 		}
 	}
 	if err := raftfsm.CheckAppend(c, s.cfg.Catalog.FeatureLevel()); err != nil {

@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )
@@ -28,7 +28,7 @@ func (s Settings) TestUpstreams(ctx context.Context, r api.TestUpstreamsRequest)
 	}
 	if r.Key = access.Redact(r.Key); r.Key != "" { // people copy URLs of debuggers
 		if _, err := symid.ParseQuery(r.Key); err != nil {
-			return out, fmt.Errorf("%w: %w", err, catalog.ErrInvalid)
+			return out, errmsg.Errorf(catalog.ErrInvalid, "%w", err)
 		}
 	}
 	out.Upstreams = []api.UpstreamTest{}
@@ -38,7 +38,7 @@ func (s Settings) TestUpstreams(ctx context.Context, r api.TestUpstreamsRequest)
 		}
 	}
 	if r.Name != "" && len(out.Upstreams) == 0 {
-		return out, fmt.Errorf("unknown upstream %.64q: see `symkeep upstream list`: %w", r.Name, catalog.ErrNotFound)
+		return out, errmsg.Errorf(catalog.ErrNotFound, "unknown upstream %.64q: see `symkeep upstream list`", r.Name)
 	}
 	var g errgroup.Group
 	for i := range out.Upstreams {

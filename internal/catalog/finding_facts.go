@@ -3,7 +3,7 @@ package catalog
 // FindingFacts are what programs need to know about a finding besides its code and its links, so that they never read its message. The
 // catalog stores them from feature level 18 on. Read them with the methods of Finding, which also handle older findings.
 type FindingFacts struct {
-	// Typed says that the facts and the links are complete, even where they are empty. Without it, old_findings.go decodes them.
+	// Typed says that the facts and the links are complete, even where they are empty. Without it, old_texts.go decodes them.
 	Typed bool `json:"typed,omitempty"`
 
 	Reason    Reason  `json:"reason,omitempty"`

@@ -17,7 +17,7 @@ import (
 
 // messageReaders are the only files that may look into the message of a finding. The first decodes older findings, and the second
 // splits messages at their punctuation for display.
-var messageReaders = []string{"internal/catalog/old_findings.go", "internal/catalog/finding_message.go"}
+var messageReaders = []string{"internal/catalog/old_texts.go", "internal/catalog/finding_message.go"}
 
 // TestNothingParsesFindings keeps decisions independent of the wording of findings.
 func TestNothingParsesFindings(t *testing.T) {

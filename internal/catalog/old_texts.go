@@ -9,9 +9,28 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// Below feature level 17, the catalog stores a finding without its FindingLinks, and below level 18 without its FindingFacts. This file
-// recovers them from the message, and is the only one that reads its words. The state machine replays old logs with these results, so
-// they must never change.
+// This is the only file that reads the words of our own messages, and a lint test enforces that. It decodes two kinds of text: what
+// earlier releases have stored, and what a node or a client of the previous release sends.
+
+// oldKinds are the texts with which the previous release ends its errors.
+var oldKinds = []string{"invalid", "conflicting state", "unavailable for now", "refused: authentication or permission"}
+
+// OldErrorText returns the text of an error that a node of the previous release has sent, without its kind.
+func OldErrorText(message string) string {
+	for _, kind := range oldKinds {
+		if text, found := strings.CutSuffix(message, ": "+kind); found {
+			return text
+		}
+	}
+	return message
+}
+
+// SaysNoSuchRoute reports whether the message of a not_found response is about the route of the request. The previous release sends
+// and looks for these words, and has no code for them.
+func SaysNoSuchRoute(message string) bool { return strings.Contains(message, "no such route") }
+
+// Below feature level 17, the catalog stores a finding without its FindingLinks, and below level 18 without its FindingFacts. The code
+// below recovers them from the message. The state machine replays old logs with these results, so they must never change.
 
 var (
 	foundElsewhere = lazyre.New(`(?:: needs|, and) (.+?), which is in (?:package [0-9A-Z]{26}|another product)`)

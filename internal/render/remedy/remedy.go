@@ -6,39 +6,51 @@
 package remedy
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// An ID names an entry of the table. Responses contain it, so it keeps its meaning and its arguments.
+// An ID names an entry of the table. Responses contain it, so it keeps its meaning.
 type ID string
 
-// A Remedy says what to do. It starts in lower case, and has no full stop. The zero value means that there is none.
+// A Remedy says what to do. That of an error starts in lower case, and has no full stop. The zero value means that there is none.
 type Remedy struct {
-	Text string   `json:"text"`           // for a terminal
-	ID   ID       `json:"id,omitempty"`   // missing if the text is the same everywhere
-	Args []string `json:"args,omitempty"` // such as the ID of a package
+	Text   string `json:"text"`           // for a terminal
+	OnPage string `json:"page,omitempty"` // for the web interface; missing if the text is the same there
+	ID     ID     `json:"id,omitempty"`   // of the table entry that it is made from; the first, if there are several
 }
 
-// Say returns a remedy that reads the same in a terminal and on a page.
-func Say(format string, args ...any) Remedy { return Remedy{Text: fmt.Sprintf(format, args...)} }
+// Say returns a remedy that is not in the table. Remedies among its arguments keep their page forms.
+func Say(format string, args ...any) Remedy {
+	r := Remedy{Text: fmt.Sprintf(format, args...)}
+	pageArgs := slices.Clone(args)
+	for i, arg := range args {
+		if part, ok := arg.(Remedy); ok {
+			pageArgs[i], r.ID = part.Page(), cmp.Or(r.ID, part.ID)
+		}
+	}
+	if r.ID != "" {
+		r.OnPage = fmt.Sprintf(format, pageArgs...)
+	}
+	return r
+}
 
 // With returns the remedy of a table entry.
 func (id ID) With(args ...string) Remedy {
-	return Remedy{Text: fill(table[id].terminal, args), ID: id, Args: args}
+	return Remedy{Text: fill(table[id].terminal, args), OnPage: fill(table[id].page, args), ID: id}
 }
 
 // IsZero reports whether there is no remedy.
 func (r Remedy) IsZero() bool { return r.Text == "" }
 
-// Page returns the form for the web interface. That is the terminal form if a newer node has sent an unknown ID.
-func (r Remedy) Page() string {
-	if entry, known := table[r.ID]; known {
-		return fill(entry.page, r.Args)
-	}
-	return r.Text
-}
+// String returns the form for a terminal.
+func (r Remedy) String() string { return r.Text }
+
+// Page returns the form for the web interface.
+func (r Remedy) Page() string { return cmp.Or(r.OnPage, r.Text) }
 
 // After returns a text followed by the terminal form, as one line.
 func (r Remedy) After(text string) string {

@@ -17,7 +17,15 @@ func TestPageForms(t *testing.T) {
 			t.Errorf("the page form of %s names a flag or a command: %s", id, entry.page)
 		}
 	}
-	if got := (Remedy{ID: "of-a-newer-node", Text: "wait"}).Page(); got != "wait" {
-		t.Errorf("page form of an unknown ID = %q, want its terminal form", got)
+}
+
+func TestSayKeepsPageForms(t *testing.T) {
+	got := Say("rerun %s, or %s", "the job", Ignore.With("%s"))
+	want := Remedy{Text: "rerun the job, or use `--ignore %s`", OnPage: "rerun the job, or enter `%s` in the Ignore field below", ID: Ignore}
+	if got != want {
+		t.Errorf("Say = %#v, want %#v", got, want)
+	}
+	if plain := Say("wait"); plain.Page() != "wait" || plain.OnPage != "" {
+		t.Errorf("Say = %#v, want one form for both", plain)
 	}
 }

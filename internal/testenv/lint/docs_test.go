@@ -2,6 +2,8 @@ package lint_test
 
 import (
 	"fmt"
+	"go/parser"
+	"go/token"
 	"io/fs"
 	"os"
 	"path"
@@ -110,7 +112,7 @@ func TestUpgradeGuideNamesLevels(t *testing.T) {
 // maxInternal is how many entries the folder internal may have, so that a reader can survey it.
 const maxInternal = 18
 
-// TestArchitectureListsFolders expects that ARCHITECTURE.md names every entry of internal, and every part of a node.
+// TestArchitectureListsFolders expects that ARCHITECTURE.md names every entry of internal, and every area of a node.
 func TestArchitectureListsFolders(t *testing.T) {
 	page := pages(t)["ARCHITECTURE.md"]
 	for _, dir := range []string{"internal", "node", "node/internal"} {
@@ -125,6 +127,26 @@ func TestArchitectureListsFolders(t *testing.T) {
 			if e.IsDir() && !notOurs(e.Name()) && !strings.Contains(page, e.Name()+"`") {
 				t.Errorf("ARCHITECTURE.md does not name %s/%s: add it to the table of its folder", dir, e.Name())
 			}
+		}
+	}
+}
+
+// TestPartsDescribeThemselves expects a package comment in every part of a node, because ARCHITECTURE.md lists only their areas.
+func TestPartsDescribeThemselves(t *testing.T) {
+	described := map[string]bool{}
+	for _, f := range sources(t) {
+		if !within(f.dir(), "node/internal") || strings.HasSuffix(f.path, "_test.go") {
+			continue
+		}
+		header, err := parser.ParseFile(token.NewFileSet(), "../../../"+f.path, nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		described[f.dir()] = described[f.dir()] || header.Doc != nil
+	}
+	for dir, hasComment := range described {
+		if !hasComment {
+			t.Errorf("%s has no package comment", dir)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
@@ -85,4 +86,16 @@ type VerdictValue struct {
 	Verdict   catalog.Verdict `json:"verdict"`
 	Index     uint64          `json:"index"` // log index of the verdict
 	Conflicts int             `json:"conflicts,omitempty"`
+}
+
+func (c AddFindings) needsRaise() bool { return hasLayouts(c.Findings) }
+
+func (c AddFindingLists) needsRaise() bool {
+	return slices.ContainsFunc(c.Lists, func(l FindingList) bool { return hasLayouts(l.Findings) })
+}
+
+func (c RecordVerdict) needsRaise() bool { return hasLayouts(c.Findings) }
+
+func hasLayouts(findings []catalog.Finding) bool {
+	return slices.ContainsFunc(findings, catalog.Finding.HasLayout)
 }

@@ -9,7 +9,7 @@ import (
 // From level 21 on, the catalog tells Android from Linux, and iOS from macOS. These commands may contain such a fact.
 
 func (c AddKeys) needsRaise() bool {
-	return slices.ContainsFunc(c.Reports, catalog.FileReport.HasSystem)
+	return slices.ContainsFunc(c.Reports, func(r catalog.FileReport) bool { return r.HasSystem() || hasLayouts(r.Findings) })
 }
 
 func (c addCompactKeys) needsRaise() bool { return AddKeys{Reports: c.Reports}.needsRaise() }

@@ -102,6 +102,8 @@ type TokenResponse struct {
 type LimitHints struct {
 	Warnings []string `json:"warnings,omitempty"` // what may not work as intended
 	Notes    []string `json:"notes,omitempty"`    // what else the operator should know
+
+	Advisories Advisories `json:"advisories,omitempty"` // the parts of warnings and notes that end with a remedy
 }
 
 // TokensResponse answers GET /api/v1/tokens. It omits expired tokens of CI jobs.

@@ -152,3 +152,14 @@ type NodeRequest struct {
 
 // MaxHave is the largest number of digests in one request that asks which blobs are stored.
 const MaxHave = 4096
+
+// MakesUnhealthy reports whether the cluster is unhealthy while an alarm with this code stands. The other alarms are about
+// damage that was already repaired, or about delays. A full disk makes the cluster unhealthy through its level, not through
+// its alarm. ClusterStatus.Reasons lists the alarms for which it is true.
+func MakesUnhealthy(code catalog.AlarmCode) bool {
+	switch code {
+	case catalog.AlarmDiverged, catalog.AlarmSuspectDisk, catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmStuck, catalog.AlarmNodeUnreachable:
+		return true
+	}
+	return false
+}

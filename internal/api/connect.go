@@ -106,7 +106,7 @@ func (c *Client) ClientSettings(ctx context.Context) (ClientSettings, error) {
 // DebuggerTestTime is how long nodes record a debugger's requests. Browsers suspend hidden tabs, so it covers a whole test.
 const DebuggerTestTime = 10 * time.Minute
 
-// HeaderScript marks a request from a script of the web interface. Its errors are worded for a page, and it never gets a
+// HeaderScript marks a request from a script of the web interface. It never gets a
 // password prompt or a redirect to the login.
 const HeaderScript = "X-Symkeep-Script"
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/upstream"
 )
 
@@ -80,6 +81,8 @@ type FindResponse struct {
 	Near    []NearMiss    `json:"near,omitempty"` // nearest first
 	Waiting []WaitingFile `json:"waiting,omitempty"`
 
+	Advice remedy.Remedy `json:"advice,omitzero"` // Next, for a terminal and for a page
+
 	Upstream  string            `json:"upstream,omitempty"`  // the upstream whose file debuggers get; with AnswerServed, the package has no DWARF
 	Upstreams []upstream.Answer `json:"upstreams,omitempty"` // why no upstream serves it
 
@@ -101,6 +104,9 @@ type FindResponse struct {
 
 // EmbedsSourceText explains FindResponse.EmbedsSource, after the name of the file.
 const EmbedsSourceText = "embeds source code, so a debugger gets it only with a token that may read sources"
+
+// Advise sets Next and Advice.
+func (a *FindResponse) Advise(r remedy.Remedy) { a.Next, a.Advice = r.Text, r }
 
 // IsUnknownBuild reports whether the catalog has no file of the build that the key belongs to.
 func (a *FindResponse) IsUnknownBuild() bool {

@@ -70,6 +70,11 @@ type ModuleReport struct {
 	Problem  string       `json:"problem,omitempty"` // why it has no keys
 	Complete bool         `json:"complete"`          // debuggers get all files that they need for the module
 	Keys     []RoleAnswer `json:"keys,omitempty"`    // if there are several keys with one role, one of them is enough
+
+	// Only the modules of stack traces have these fields.
+	Parts       Advisory `json:"problem_parts,omitzero"` // of Problem, if it ends with a remedy or with the fact that the gap is accepted
+	UnknownName bool     `json:"unknown_name,omitempty"` // the crash has no ID for the module, and no good package has a file with its name
+	Waived      bool     `json:"waived,omitempty"`       // the module has no build ID, and a product has accepted that
 }
 
 // A RoleAnswer is the answer for one key of a module.

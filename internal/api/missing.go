@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/upstream"
 )
 
@@ -63,6 +64,7 @@ type MissingSymbol struct {
 	Note   string     `json:"note,omitempty"` // as in FindResponse
 	Near   []NearMiss `json:"near,omitempty"`
 
+	Advice    remedy.Remedy     `json:"advice,omitzero"`     // Next, for a terminal and for a page
 	Upstreams []upstream.Answer `json:"upstreams,omitempty"` // why no upstream serves it
 }
 

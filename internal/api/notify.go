@@ -104,6 +104,8 @@ type NotifyTestResponse struct {
 type NotifyTestResult struct {
 	Target string `json:"target"`          // the address or rule that was tested
 	Error  string `json:"error,omitempty"` // empty if the message was accepted
+
+	Parts Advisory `json:"error_parts,omitzero"` // of Error
 }
 
 // TestNotify makes a node send test messages.

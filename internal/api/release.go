@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 )
 
 // NoPrevious is the value of ReleaseRequest.Previous that turns the comparison off.
@@ -109,6 +110,8 @@ type ReleaseGap struct {
 	Text     string            `json:"text"`              // the gap as a sentence
 	Next     string            `json:"next,omitempty"`    // what to do; commands are between backticks
 	Ignored  bool              `json:"ignored,omitempty"` // a pattern has turned the gap into a note
+
+	Advice remedy.Remedy `json:"advice,omitzero"` // Next, for a terminal and for a page
 
 	New      bool   `json:"new,omitempty"`      // the previous version does not have the gap
 	After    string `json:"after,omitempty"`    // the last version that had the program or its lines

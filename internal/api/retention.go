@@ -11,7 +11,8 @@ type Retention struct {
 	Rules   []string `json:"rules"`    // such as "version=*nightly* days=30"; the first rule that applies decides
 	PinTags []string `json:"pin_tags"` // patterns of Git tags whose packages are never deleted; those that start with ! exclude tags
 
-	Warnings []string `json:"warnings,omitempty"` // about rules that probably do not do what their author means
+	Warnings   []string   `json:"warnings,omitempty"`   // about rules that probably do not do what their author means
+	Advisories Advisories `json:"advisories,omitempty"` // the parts of warnings that end with a remedy
 	catalog.RetentionRounds
 
 	// Paused means that nothing is deleted. A restore or a recovery causes that until the rules are saved again, and so do InvalidPinTags.

@@ -15,6 +15,8 @@ type Stacks struct {
 	Certain bool `json:"certain"`
 	// Notes are those of the Crash, and advice of the node.
 	Notes []string `json:"notes,omitempty"`
+	// Advisories have the parts of notes and guesses that end with a remedy.
+	Advisories Advisories `json:"advisories,omitempty"`
 	// Behind says why a retry may find symbols that are missing now, such as that there is no leader.
 	Behind string `json:"behind,omitempty"`
 	// Pending is true if the symbols of a module were not ready in time. The node still prepares them, so a retry may find them.

@@ -14,6 +14,11 @@ type FindingFacts struct {
 	NotRuntime bool `json:"not_runtime,omitempty"`
 	// Brief can replace the Text of the message where its details would not help to correct the fault.
 	Brief string `json:"brief,omitempty"`
+
+	// AdviceBytes is the length of the advice near the end of the message, or -1 if there is none. It is stored from feature level 21 on.
+	AdviceBytes int `json:"advice_bytes,omitzero"`
+	// Accept has the arguments of the `symkeep release accept` command that follows the advice. It is stored from level 21 on.
+	Accept string `json:"accept,omitzero"`
 }
 
 // A Reason says why a finding has another severity than its code usually has.

@@ -112,7 +112,7 @@ var advice = map[catalog.AlarmCode][]string{
 	catalog.AlarmDirectoryBackupOld: {
 		"A restore would lose every package that was pushed since that backup. Run the backup",
 		"job manually to see why it fails. The alarm clears automatically after the next",
-		"complete backup, or when you configure a bucket.",
+		"complete backup, or when you set a backup location.",
 	},
 	catalog.AlarmNotBackingUp: {
 		"The cluster accepts pushes but is not saving backups, so a restore would lose the",
@@ -140,7 +140,7 @@ var advice = map[catalog.AlarmCode][]string{
 	},
 	catalog.AlarmBackupOld: {
 		"A restore would lose the changes since the last complete backup. This is normal during",
-		"a long initial upload to the bucket. The alarm clears automatically after the next",
+		"a long initial upload. The alarm clears automatically after the next",
 		"complete backup. To see the progress and any errors:",
 		"  symkeep bucket status --server URL",
 	},
@@ -152,8 +152,8 @@ var advice = map[catalog.AlarmCode][]string{
 	},
 	catalog.AlarmBucket: {
 		"Until this is fixed, backups may be incomplete, and files that are stored only in the",
-		"bucket may be unavailable. The alarm clears automatically once the problem is fixed.",
-		"To list all problems with the bucket:",
+		"backup location may be unavailable. The alarm clears automatically once the problem is fixed.",
+		"To list all problems with the backup location:",
 		"  symkeep bucket status --server URL",
 	},
 }

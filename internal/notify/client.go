@@ -13,7 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -70,19 +72,20 @@ func (c client) post(ctx context.Context, r request) error {
 		case err != nil:
 			return fmt.Errorf("%w: %s: %w", ErrDown, to.Host, err)
 		case resp.status/100 == 2 && r.toAPI && strings.HasPrefix(resp.header.Get("Content-Type"), "text/html"):
-			return fmt.Errorf("%s returned a web page, possibly a login page; check the rule's --api URL", to.Host)
+			return errmsg.New(nil, remedy.Say("check the rule's API URL"), "%s returned a web page, possibly a login page", to.Host)
 		case resp.status/100 == 2 && redirects > 0 && webPage().MatchString(resp.text):
-			return fmt.Errorf("%s redirects to a web page, possibly a login page; check the rule's URL, or make it accessible without a login", to.Host)
+			return errmsg.New(nil, remedy.Say("check the rule's URL, or make it accessible without a login"),
+				"%s redirects to a web page, possibly a login page", to.Host)
 		case resp.status/100 == 2:
 			return nil
 		case resp.status/100 != 3:
 			return answerError(to.Host, resp)
 		case redirects == maxRedirects:
-			return fmt.Errorf("%s: more than %d redirects; check the rule's URL", to.Host, maxRedirects)
+			return errmsg.New(nil, remedy.Say("check the rule's URL"), "%s: more than %d redirects", to.Host, maxRedirects)
 		}
 		next, err := redirectTarget(to, resp)
 		if err != nil {
-			return fmt.Errorf("%s: %w: %w: set the final URL in the rule", to.Host, &Answer{Status: resp.status}, err)
+			return errmsg.New(nil, remedy.Say("set the final URL in the rule"), "%s: %w: %w", to.Host, &Answer{Status: resp.status}, err)
 		}
 		to = next
 	}

@@ -25,7 +25,7 @@ func TestRedirects(t *testing.T) {
 		{"https://api.example", 301, "/repositories/42", ""},
 		{"https://api.example", 302, "https://API.example:443/repositories/42", ""},
 		{"http://api.example", 308, "https://api.example/repositories/42", ""},
-		{"https://api.example", 307, "http://api.example/" + token, "not following the redirect to http://api.example:"},
+		{"https://api.example", 307, "http://api.example/" + token, "not following the redirect to http://api.example;"},
 		{"https://api.example", 307, "https://api.example:8443/", "not following the redirect to https://api.example:8443"},
 		{"https://api.example", 307, "//www.api.example/", "not following the redirect to https://www.api.example"},
 		{"https://api.example", 307, "", "no valid target"},

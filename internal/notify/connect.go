@@ -13,6 +13,8 @@ import (
 
 	"github.com/wneessen/go-mail/smtp"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -106,7 +108,8 @@ func (r *Relay) greet(ctx context.Context, l *line) (*smtp.Client, error) {
 			return nil, fmt.Errorf("STARTTLS: %w", err)
 		}
 	case r.user != "":
-		return nil, errors.New("the relay does not offer STARTTLS, which is required for authentication: use port 587 or smtps:// in --smtp-url, or remove the user")
+		return nil, errmsg.New(nil, remedy.Say("use port 587 or smtps:// in --smtp-url, or remove the user"),
+			"the relay does not offer STARTTLS, which is required for authentication")
 	}
 	return conn, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
 )
 
@@ -112,7 +113,7 @@ func TestSendAdvice(t *testing.T) {
 		if len(refused) > 0 {
 			err = refused[0].Err
 		}
-		if err == nil || !strings.Contains(err.Error(), tt.want) || len(err.Error()) > 1000 { // the queue stores no more
+		if err == nil || !strings.Contains(errmsg.Line(err), tt.want) || len(errmsg.Line(err)) > 1000 { // the queue stores no more
 			t.Errorf("Send error = %v, want a short one with %q", err, tt.want)
 		}
 	}
@@ -126,7 +127,7 @@ func TestSendAdviceOnAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Over(conn)
-	if _, err := r.Send(t.Context(), message()); !errors.Is(err, notify.ErrDown) || !strings.Contains(err.Error(), "that matches the certificate") {
+	if _, err := r.Send(t.Context(), message()); !errors.Is(err, notify.ErrDown) || !strings.Contains(errmsg.Line(err), "that matches the certificate") {
 		t.Errorf("Send to a relay with another name = %v, want advice on the name", err)
 	}
 }

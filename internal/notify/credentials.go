@@ -2,13 +2,14 @@ package notify
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/wneessen/go-mail/smtp"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/textfile"
 )
@@ -30,7 +31,8 @@ var jsonObject = lazyre.New(`^\s*\{\s*"\w+"\s*:`)
 func (r *Relay) parseCredentials(lines []string) (credentials, error) {
 	if text := strings.Join(lines, "\n"); jsonObject().MatchString(text) {
 		if r.clientID != "" {
-			return nil, errors.New("expected only the client secret, but found JSON; to use a Google service account, remove token-url and client-id from --smtp-url")
+			return nil, errmsg.New(nil, remedy.Say("to use a Google service account, remove token-url and client-id from --smtp-url"),
+				"expected only the client secret, but found JSON")
 		}
 		return serviceAccount(r.user, text)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // An attempt sends one notice on one channel.
@@ -50,7 +51,7 @@ func (r result) handled() []string {
 
 func (r result) problem() string {
 	if r.err != nil {
-		return r.err.Error()
+		return errmsg.Line(r.err)
 	}
 	return list(slices.Concat(r.later, r.lost))
 }

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -77,9 +78,9 @@ func (c client) setGitLabStatus(ctx context.Context, r catalog.NotifyRule, p cat
 	case a.Status == http.StatusBadRequest && strings.Contains(a.Text, "Cannot transition status"):
 		return nil // the request was repeated, and the commit already has this status
 	case a.Status == http.StatusForbidden && !a.limited:
-		return fmt.Errorf("%w: the token needs the api scope and permission to merge to protected branches or create protected tags (usually the Maintainer role)", err)
+		return errmsg.Advise(err, remedy.Say("the token needs the api scope and permission to merge to protected branches or create protected tags (usually the Maintainer role)"))
 	case a.Status == http.StatusMethodNotAllowed && strings.Contains(a.Text, "moved"):
-		return fmt.Errorf("%w: update the project path in the CI job", err)
+		return errmsg.Advise(err, remedy.Say("update the project path in the CI job"))
 	}
 	return err
 }

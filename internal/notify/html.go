@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -32,28 +33,19 @@ func (c content) html() (string, error) {
 	return b.String(), err
 }
 
-// A paragraph has the findings of one code.
-type paragraph struct {
-	Title, Color string // the title has the severity and the code
-	Summary      string
-	Lines        []string
+// A paragraph has the findings of one code, without characters that could start a line or reorder the text.
+type paragraph struct{ render.Paragraph }
+
+func newParagraph(p render.Paragraph) paragraph {
+	p.Title, p.Summary = oneLine(render.CleanLine(p.Title)), oneLine(render.CleanLine(p.Summary))
+	for i, line := range p.Lines {
+		p.Lines[i] = oneLine(line)
+	}
+	return paragraph{p}
 }
 
-// Paragraphs puts the indented lines about findings below their titles.
-func (c content) Paragraphs() (all []paragraph) {
-	for _, l := range c.Findings {
-		if strings.HasPrefix(l, " ") && len(all) > 0 {
-			last := &all[len(all)-1]
-			last.Lines = append(last.Lines, strings.TrimSpace(l))
-			continue
-		}
-		title, summary, _ := strings.Cut(l, ": ")
-		severity, _, _ := strings.Cut(title, " ")
-		color := cmp.Or(severityColors[catalog.Severity(severity)], grey)
-		all = append(all, paragraph{Title: strings.Join(strings.Fields(title), " "), Color: color, Summary: summary})
-	}
-	return all
-}
+// Color returns the color of the title.
+func (p paragraph) Color() string { return cmp.Or(severityColors[p.Severity], grey) }
 
 // A span is a part of a sentence.
 type span struct {

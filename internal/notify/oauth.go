@@ -21,7 +21,9 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/oauth2/jwt"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // The sources are learn.microsoft.com/exchange/client-developer/legacy-protocols/how-to-authenticate-an-imap-pop-smtp-application-by-using-oauth
@@ -171,11 +173,12 @@ func (t *tokenLogin) token(ctx context.Context) (*oauth2.Token, error) {
 	token, err := t.fetch(context.WithValue(ctx, oauth2.HTTPClient, tokenClient(ctx)))
 	switch {
 	case errors.Is(err, errNoToken):
-		return nil, fmt.Errorf("%w: %s", err, t.fetchAdvice)
+		return nil, errmsg.Advise(err, remedy.Say("%s", t.fetchAdvice))
 	case err != nil:
-		return nil, fmt.Errorf("cannot fetch an OAuth token: %v: the node must be able to reach the token URL, directly or through HTTPS_PROXY", err)
+		return nil, errmsg.New(nil, remedy.Say("the node must be able to reach the token URL, directly or through HTTPS_PROXY"),
+			"cannot fetch an OAuth token: %v", err)
 	case token.AccessToken == "":
-		return nil, fmt.Errorf("%w: its response contains no access_token: %s", errNoToken, t.fetchAdvice)
+		return nil, errmsg.New(nil, remedy.Say("%s", t.fetchAdvice), "%w: its response contains no access_token", errNoToken)
 	}
 	t.cached.Store(token)
 	return token, nil

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
 )
 
@@ -209,8 +210,8 @@ func TestOAuthErrors(t *testing.T) {
 	} {
 		r := relay(t, s, "smtp://"+tt.user+"@%s?ca=CA"+tt.options, tt.secret)
 		_, err := r.Send(t.Context(), message())
-		text := fmt.Sprintf("%v %+v %#v", err, *r, *r)
-		if !errors.Is(err, notify.ErrDown) || !strings.Contains(err.Error(), tt.cause) || !strings.Contains(err.Error(), tt.advice) {
+		text := fmt.Sprintf("%s %+v %#v", errmsg.Line(err), *r, *r)
+		if !errors.Is(err, notify.ErrDown) || !strings.Contains(errmsg.Line(err), tt.cause) || !strings.Contains(errmsg.Line(err), tt.advice) {
 			t.Errorf("Send error = %v, want ErrDown with %q and %q", err, tt.cause, tt.advice)
 		}
 		if strings.Contains(text, "hunter2") || strings.Contains(text, "eyJ") || strings.Contains(text, "PRIVATE") {

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // errNoRelay is the error of a node without --smtp-url.
-var errNoRelay = errors.New("this node has no mail relay: start it with --smtp-url")
+var errNoRelay = errmsg.New(nil, remedy.Say("start it with --smtp-url"), "this node has no mail relay")
 
 // sendMail sends one mail to the targets of a delivery.
 //
@@ -84,7 +87,7 @@ func (w *Worker) message(ctx context.Context, j job) (Message, error) {
 func list(refused []Refusal) string {
 	var parts []string
 	for _, r := range refused {
-		parts = append(parts, fmt.Sprintf("%s: %v", r.To, r.Err))
+		parts = append(parts, errmsg.Line(r))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 )
@@ -68,7 +69,7 @@ func (w *Worker) mark(ctx context.Context, a *attempt, problems string) error {
 	j, err := w.plan(ctx, n)
 	switch owed := j.owed(); {
 	case errors.Is(err, catalog.ErrNotFound):
-		m.State, m.Error = catalog.NoticeDropped, err.Error()
+		m.State, m.Error = catalog.NoticeDropped, errmsg.Line(err)
 		if err := w.Alarm(ctx, AlarmNotifyRefused, "a notification cannot be sent: "+m.Error); err != nil {
 			return err
 		}

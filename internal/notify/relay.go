@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -64,7 +66,8 @@ func ParseURL(raw string) (*Relay, error) {
 	}
 	r := &Relay{host: u.Hostname(), user: u.User.Username()}
 	if _, given := u.User.Password(); given {
-		return nil, fmt.Errorf("%w: it contains a password: write the password to a file, and set --smtp-password-file to that file", ErrBadURL)
+		return nil, errmsg.New(nil, remedy.Say("write the password to a file, and set --smtp-password-file to that file"),
+			"%w: it contains a password", ErrBadURL)
 	}
 	switch {
 	case u.Scheme != "smtp" && u.Scheme != "smtps":
@@ -134,14 +137,15 @@ func (r *Relay) parseQuery(raw string) error {
 		case k == "scope" && v != "":
 			r.scope = v
 		default: // the value may be a secret
-			return fmt.Errorf("%w: option %q is unknown or has an invalid value, expected %s. Secrets belong in --smtp-password-file", ErrBadURL, k, URLOptions)
+			return errmsg.New(nil, remedy.Say("secrets belong in --smtp-password-file"),
+				"%w: option %q is unknown or has an invalid value, expected %s", ErrBadURL, k, URLOptions)
 		}
 	}
 	switch {
 	case r.insecure && r.caFile != "":
 		return fmt.Errorf("%w: ca and insecure-tls cannot be combined", ErrBadURL)
 	case r.tokenURL+r.clientID+r.scope != "" && (r.tokenURL == "" || r.clientID == "" || r.user == ""):
-		return fmt.Errorf("%w: OAuth needs a user, token-url and client-id: use smtp://MAILBOX@%s?client-id=ID&token-url=URL", ErrBadURL, r.host)
+		return errmsg.New(nil, remedy.Say("use smtp://MAILBOX@%s?client-id=ID&token-url=URL", r.host), "%w: OAuth needs a user, token-url and client-id", ErrBadURL)
 	}
 	return nil
 }
@@ -159,11 +163,12 @@ func isTokenURL(raw string) bool {
 func (r *Relay) Load(passwordFile string) error {
 	switch {
 	case r.clientID != "" && passwordFile == "":
-		return fmt.Errorf("%w %s: no client secret: write it to a file, and set --smtp-password-file to that file", ErrBadURL, r.address())
+		return errmsg.New(nil, remedy.Say("write it to a file, and set --smtp-password-file to that file"), "%w %s: no client secret", ErrBadURL, r.address())
 	case r.user != "" && passwordFile == "":
-		return fmt.Errorf("%w %s: no password for user %q: write it to a file, and set --smtp-password-file to that file", ErrBadURL, r, r.user)
+		return errmsg.New(nil, remedy.Say("write it to a file, and set --smtp-password-file to that file"),
+			"%w %s: no password for user %q", ErrBadURL, r, r.user)
 	case r.user == "" && passwordFile != "":
-		return fmt.Errorf("%w %s: the password file %q requires a user: use smtp://user@%s", ErrBadURL, r, passwordFile, r.host)
+		return errmsg.New(nil, remedy.Say("use smtp://user@%s", r.host), "%w %s: the password file %q requires a user", ErrBadURL, r, passwordFile)
 	}
 	if passwordFile != "" {
 		lines, err := textfile.ReadLines(passwordFile)

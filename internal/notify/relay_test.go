@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
 )
 
@@ -59,7 +60,7 @@ func TestParseURL(t *testing.T) {
 		if err == nil && r.String() != tt.want {
 			t.Errorf("ParseURL(%q) = %s, want %s", tt.in, r, tt.want)
 		}
-		if err != nil && strings.Contains(err.Error(), "hunter2") {
+		if err != nil && strings.Contains(errmsg.Line(err), "hunter2") {
 			t.Errorf("ParseURL(%q) error = %v, shows the password", tt.in, err)
 		}
 	}
@@ -100,10 +101,10 @@ func TestLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = r.Load(tt.file)
-		if (err == nil) != (tt.bad == "") || err != nil && !strings.Contains(err.Error(), tt.bad) {
+		if (err == nil) != (tt.bad == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.bad) {
 			t.Errorf("%s: Load error = %v, want one with %q", tt.name, err, tt.bad)
 		}
-		if err != nil && strings.Contains(err.Error(), "hunter2") {
+		if err != nil && strings.Contains(errmsg.Line(err), "hunter2") {
 			t.Errorf("%s: Load error shows the password: %v", tt.name, err)
 		}
 	}
@@ -139,7 +140,7 @@ func FuzzParseCredentials(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
-		if err := r.ParseCredentials(strings.ReplaceAll(in, "a", "hunter2")); err != nil && strings.Contains(err.Error(), "hunter2") {
+		if err := r.ParseCredentials(strings.ReplaceAll(in, "a", "hunter2")); err != nil && strings.Contains(errmsg.Line(err), "hunter2") {
 			t.Errorf("ParseCredentials(%q) error = %v, quotes the file", in, err)
 		}
 	})

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -69,21 +72,10 @@ func unlessAnswered(err error) error {
 	return fmt.Errorf("%w: %w", ErrDown, err)
 }
 
-// An advisedError is an error with the next step for the operator.
-type advisedError struct {
-	cause  error
-	advice string
-}
-
-func (e *advisedError) Error() string {
-	return render.Clip(e.cause.Error(), shownRelayAnswer) + ": " + e.advice
-}
-func (e *advisedError) Unwrap() error { return e.cause }
-
 // advise adds the setting that helps to an error, if there is one.
 func (r *Relay) advise(err error) error {
-	if advice := r.adviceOnAnswer(err) + r.adviceOnConnection(err); advice != "" {
-		return &advisedError{err, advice}
+	if advice := cmp.Or(r.adviceOnAnswer(err), r.adviceOnConnection(err)); !advice.IsZero() {
+		return errmsg.New(err, advice, "%s", render.Clip(err.Error(), shownRelayAnswer))
 	}
 	return err
 }
@@ -93,45 +85,45 @@ const (
 	adviceOAuth = "use OAuth: add ?client-id=ID&token-url=URL to --smtp-url, and write the client secret to --smtp-password-file"
 )
 
-func (r *Relay) adviceOnAnswer(err error) string {
+func (r *Relay) adviceOnAnswer(err error) remedy.Remedy {
 	switch {
 	case answered(err, senderQuota):
-		return "the sender has exceeded its quota, so email is queued. `symkeep notify rules` shows which rules send email"
+		return remedy.Say("the sender has exceeded its quota, so email is queued. `symkeep notify rules` shows which rules send email")
 	case answered(err, badEHLO), errors.Is(err, errEHLO) && errors.As(err, new(*textproto.Error)):
-		return adviceEHLO
+		return remedy.Say(adviceEHLO)
 	case answered(err, smtpAuthOff):
-		return "run Set-CASMailbox " + r.user + " -SmtpClientAuthenticationDisabled $false in Exchange Online"
+		return remedy.Say("run Set-CASMailbox %s -SmtpClientAuthenticationDisabled $false in Exchange Online", r.user)
 	case answered(err, passwordsOff):
-		return adviceOAuth
+		return remedy.Say(adviceOAuth)
 	case answered(err, appPassword):
-		return "write an app password, or the JSON key of a service account, to --smtp-password-file"
+		return remedy.Say("write an app password, or the JSON key of a service account, to --smtp-password-file")
 	case isRefusedLogin(err):
-		return r.credentials.advice()
+		return remedy.Say("%s", r.credentials.advice())
 	case answered(err, loginNeeded) && r.user == "":
-		return "add a user to --smtp-url and set --smtp-password-file, or configure the relay to accept email from this host"
+		return remedy.Say("add a user to --smtp-url and set --smtp-password-file, or configure the relay to accept email from this host")
 	case answered(err, foreignSender), errors.Is(err, errSender) && isRefusal(err):
-		return "set a sender that the relay allows, " + render.AdviceChangeSender.Text()
+		return remedy.ChangeSender.With()
 	}
-	return ""
+	return remedy.Remedy{}
 }
 
-func (r *Relay) adviceOnConnection(err error) string {
+func (r *Relay) adviceOnConnection(err error) remedy.Remedy {
 	var network *net.OpError
 	switch {
 	case errors.As(err, new(*textproto.Error)):
-		return ""
+		return remedy.Remedy{}
 	case errors.As(err, new(x509.HostnameError)):
-		return "use a hostname in --smtp-url that matches the certificate, or add ?insecure-tls=1 to skip the check"
+		return remedy.Say("use a hostname in --smtp-url that matches the certificate, or add ?insecure-tls=1 to skip the check")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "add ?ca=FILE to --smtp-url, or ?insecure-tls=1 to skip the check"
+		return remedy.Say("add ?ca=FILE to --smtp-url, or ?insecure-tls=1 to skip the check")
 	case errors.As(err, new(tls.RecordHeaderError)) && r.implicit:
-		return "this port does not use implicit TLS: use smtp:// in --smtp-url"
+		return remedy.Say("this port does not use implicit TLS: use smtp:// in --smtp-url")
 	case errors.Is(err, errGreeting) && !r.implicit:
-		return "if this port uses implicit TLS, like port 465, use smtps:// in --smtp-url"
+		return remedy.Say("if this port uses implicit TLS, like port 465, use smtps:// in --smtp-url")
 	case errors.As(err, &network) && network.Op == "dial":
-		return "check the host and the port in --smtp-url"
+		return remedy.Say("check the host and the port in --smtp-url")
 	}
-	return ""
+	return remedy.Remedy{}
 }
 
 // noMechanism returns the error about a relay that offers no login for our credentials.
@@ -139,11 +131,14 @@ func (r *Relay) noMechanism(offered string) error {
 	_, isToken := r.credentials.(*tokenLogin)
 	switch {
 	case offered == "":
-		return errors.New("the relay does not offer authentication: use port 587 in --smtp-url, or remove the user and --smtp-password-file")
+		return errmsg.New(nil, remedy.Say("use port 587 in --smtp-url, or remove the user and --smtp-password-file"),
+			"the relay does not offer authentication")
 	case isToken:
-		return fmt.Errorf("the relay offers the authentication methods %q, but not XOAUTH2: write a password to --smtp-password-file, and remove the OAuth options from --smtp-url", offered)
+		return errmsg.New(nil, remedy.Say("write a password to --smtp-password-file, and remove the OAuth options from --smtp-url"),
+			"the relay offers the authentication methods %q, but not XOAUTH2", offered)
 	case slices.Contains(strings.Fields(offered), xoauth2):
-		return fmt.Errorf("the relay offers the authentication methods %q, none of which accepts a password: %s", offered, adviceOAuth)
+		return errmsg.New(nil, remedy.Say(adviceOAuth), "the relay offers the authentication methods %q, none of which accepts a password", offered)
 	}
-	return fmt.Errorf("the relay offers the authentication methods %q, expected one of %s: use another relay or port in --smtp-url", offered, strings.Join(passwordMechanisms, " "))
+	return errmsg.New(nil, remedy.Say("use another relay or port in --smtp-url"),
+		"the relay offers the authentication methods %q, expected one of %s", offered, strings.Join(passwordMechanisms, " "))
 }

@@ -19,8 +19,8 @@ type content struct {
 	Link, LinkText string
 	Command        string // replaces the link if the cluster has no address
 	Build          []fact
-	Findings       []string // lines
-	Details        []fact   // only in HTML
+	Findings       []paragraph
+	Details        []fact // only in HTML
 }
 
 // Mail writes the message for a package. From and To are left to the caller.
@@ -51,9 +51,9 @@ func (s *Notification) content() content {
 		return c
 	}
 	c.Meaning, c.Link, c.LinkText, c.Command = s.meaning(), s.link(), "View package", s.command()
-	lines, _ := s.found.Lines(maxLines, render.ErrorsFirst)
-	for _, l := range lines {
-		c.Findings = append(c.Findings, oneLine(l))
+	paragraphs, _ := s.found.Paragraphs(maxLines, render.ErrorsFirst)
+	for _, p := range paragraphs {
+		c.Findings = append(c.Findings, newParagraph(p))
 	}
 	p := s.Package
 	var job, pusher, policy, counts string
@@ -90,7 +90,10 @@ func (c content) text() string {
 		b.line("%-*s %s", render.Indent-1, f.Name+":", f.Text)
 	}
 	if len(c.Findings) > 0 {
-		b.line("\n%s", strings.Join(c.Findings, "\n"))
+		b.line("")
+	}
+	for _, p := range c.Findings {
+		b.line("%s", strings.Join(p.Plain(), "\n"))
 	}
 	return b.String()
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // sendRequest sends a notice to a webhook, GitHub or GitLab.
@@ -15,7 +17,7 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery) result {
 	log := w.Log.With("seq", j.notice.Seq, "package", j.notice.Package, "to", target)
 	err := w.request(ctx, j, part.rule)
 	if answerOf(err).Status == http.StatusUnauthorized {
-		err = fmt.Errorf("%w; %s", err, unauthorizedAdvice(part.rule))
+		err = errmsg.Advise(err, unauthorizedAdvice(part.rule))
 	}
 	switch {
 	case err == nil:
@@ -26,7 +28,7 @@ func (w *Worker) sendRequest(ctx context.Context, j job, part delivery) result {
 	case errors.Is(err, errNoCommit): // for example a local build, whose commit was never pushed
 		log.Warn("commit status not set", "err", err)
 	case errors.Is(err, ErrDown):
-		return result{tried: true, err: fmt.Errorf("%s: %w", target, err)}
+		return result{tried: true, err: Refusal{target, err}}
 	case errors.Is(err, errLater):
 		return result{tried: true, later: []Refusal{{target, err}}}
 	default:
@@ -64,9 +66,9 @@ func (w *Worker) request(ctx context.Context, j job, r catalog.NotifyRule) error
 }
 
 // unauthorizedAdvice says what to do about a 401.
-func unauthorizedAdvice(r catalog.NotifyRule) string {
+func unauthorizedAdvice(r catalog.NotifyRule) remedy.Remedy {
 	if r.Secret == "" {
-		return "the rule has no secret: set --secret"
+		return remedy.Say("give the rule a secret with `symkeep notify set --secret`")
 	}
-	return fmt.Sprintf("the secret %q is wrong or has expired: replace it in the --notify-secrets file on each node", r.Secret)
+	return remedy.Say("the secret %q is wrong or has expired: replace it in the --notify-secrets file on each node", r.Secret)
 }

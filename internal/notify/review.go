@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/times"
 )
@@ -94,7 +95,10 @@ func (d *dispatcher) failingText(now time.Time) string {
 	}
 	byError := map[string][]string{}
 	for to, err := range failing {
-		text := render.Clip(strings.TrimPrefix(err.Error(), to.target+": "), shownLastError)
+		if r, ok := errors.AsType[Refusal](err); ok { // the text names the receivers
+			err = r.Err
+		}
+		text := render.Clip(errmsg.Line(err), shownLastError)
 		byError[text] = append(byError[text], receiverName(d.settings, to))
 	}
 	var parts []string

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -19,7 +21,8 @@ var ErrNoSecret = errors.New("no such secret on this node")
 // Secret returns the secret with a name.
 func (f SecretFile) Secret(name string) (string, error) {
 	if f == "" {
-		return "", fmt.Errorf("secret %q: %w: start the node with --notify-secrets FILE, and add the line %q to FILE", name, ErrNoSecret, name+" SECRET")
+		return "", errmsg.New(nil, remedy.Say("start the node with --notify-secrets FILE, and add the line %q to FILE", name+" SECRET"),
+			"secret %q: %w", name, ErrNoSecret)
 	}
 	lines, err := textfile.ReadLines(string(f))
 	if err != nil {
@@ -30,5 +33,5 @@ func (f SecretFile) Secret(name string) (string, error) {
 			return strings.TrimSpace(strings.TrimSpace(line)[len(name):]), nil
 		}
 	}
-	return "", fmt.Errorf("secret %q: %w: add the line %q to %s", name, ErrNoSecret, name+" SECRET", string(f))
+	return "", errmsg.New(nil, remedy.Say("add the line %q to %s", name+" SECRET", string(f)), "secret %q: %w", name, ErrNoSecret)
 }

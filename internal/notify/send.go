@@ -41,6 +41,10 @@ type Refusal struct {
 	Err error  // wraps the answer of the relay, a *textproto.Error
 }
 
+func (r Refusal) Error() string { return r.To + ": " + r.Err.Error() }
+
+func (r Refusal) Unwrap() error { return r.Err }
+
 // Send hands m to the relay for all recipients but m.Told, and returns once the relay has answered 250 to the whole
 // message. Recipients that the relay refuses are returned; the others have the message. After an error nobody got it,
 // unless the relay had all of it and did not answer. The end of ctx breaks the conversation.

@@ -2,7 +2,6 @@ package notify
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // testTimeout is shorter than the time that the CLI and the web interface wait for the results.
@@ -49,7 +49,7 @@ func (w *Worker) SendTest(ctx context.Context, node, rule string, p *catalog.Pac
 		}
 	}
 	if rule != "" && len(tests) == 0 {
-		return nil, errmsg.Errorf(catalog.ErrNotFound, "notification rule %q: no such rule: `symkeep notify rules` lists all rules", rule)
+		return nil, errmsg.New(catalog.ErrNotFound, remedy.Say("`symkeep notify rules` lists all rules"), "there is no notification rule %q", rule)
 	}
 	return runTests(ctx, tests), nil
 }
@@ -118,7 +118,7 @@ func (w *Worker) testJob(node string, p *catalog.Package) (job, error) {
 	case p.State == catalog.StateStuck || p.Previous == catalog.StateStuck:
 		n.Kind, n.At = catalog.NoticeStuck, now
 	case p.VerdictIndex == 0:
-		return job{}, errmsg.Errorf(catalog.ErrConflict, "package %s is %s and has no verdict: set --package to a validated package", p.ID, p.State)
+		return job{}, errmsg.New(catalog.ErrConflict, remedy.Say("set --package to a validated package"), "package %s is %s and has no verdict", p.ID, p.State)
 	}
 	j, err := w.describe(n)
 	j.test = test
@@ -151,7 +151,8 @@ func (w *Worker) testMail(ctx context.Context, j job, to []recipient) (results [
 
 func (w *Worker) testRequest(ctx context.Context, j job, r catalog.NotifyRule) error {
 	if r.SetsStatus() && (!hasStatus(r, j.pkg) || j.pkg.VerdictIndex == 0) {
-		return errors.New("to test a commit status, set --package to the ID of a validated package whose repo and commit labels match the rule")
+		return errmsg.New(nil, remedy.Say("set --package to the ID of a validated package whose repo and commit labels match the rule"),
+			"a commit status cannot be tested without a package")
 	}
 	return w.request(ctx, j, r)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/quietlog"
 )
 
@@ -183,14 +184,14 @@ func (w *Worker) Missing() string {
 	s := w.Outbox.Settings()
 	var missing []string
 	if w.Relay == nil && (len(s.MailTo) > 0 || slices.ContainsFunc(s.NotifyRules, catalog.NotifyRule.Mails)) {
-		missing = append(missing, errNoRelay.Error())
+		missing = append(missing, errmsg.Line(errNoRelay))
 	}
 	for _, r := range s.NotifyRules {
 		if r.Secret == "" {
 			continue
 		}
 		if _, err := w.Secrets.Secret(r.Secret); err != nil {
-			missing = append(missing, fmt.Sprintf("rule %q: %v", r.Name, err))
+			missing = append(missing, fmt.Sprintf("rule %q: %s", r.Name, errmsg.Line(err)))
 		}
 	}
 	return strings.Join(missing, "; ")

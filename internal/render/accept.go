@@ -3,22 +3,15 @@ package render
 import (
 	"slices"
 	"strings"
+
+	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 )
 
 // MaxAcceptedFiles is the most files that a suggested `release accept` command names.
 const MaxAcceptedFiles = 100
 
-const (
-	acceptCommand  = "symkeep release accept "
-	acceptTemplate = acceptCommand + "PRODUCT FILE" // part of the advice of some findings
-)
-
-// AcceptCommand returns the command that accepts the gaps of files in all versions of a product.
-func AcceptCommand(product string, files ...string) string {
-	return acceptCommand + AcceptArguments(product, files...)
-}
-
-// AcceptArguments returns the quoted arguments of AcceptCommand.
+// AcceptArguments returns the quoted arguments of the `release accept` command for files in all versions of a product.
 func AcceptArguments(product string, files ...string) string {
 	args := append([]string{product}, files...)
 	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
@@ -27,16 +20,13 @@ func AcceptArguments(product string, files ...string) string {
 	return CommandLine(args...)
 }
 
-// FillAcceptCommand puts a product and a file into the `release accept` command in a finding's advice, if it has one.
-func FillAcceptCommand(advice, product, file string) string {
-	return strings.Replace(advice, acceptTemplate, AcceptCommand(product, file), 1)
-}
-
-// extendAcceptCommand adds files to a command that FillAcceptCommand has completed.
-func extendAcceptCommand(advice string, files []string) string {
-	end := strings.LastIndex(advice, "`")
-	if len(files) == 0 || !strings.Contains(advice, "`"+acceptCommand) || strings.Contains(advice, acceptTemplate) {
-		return advice
+// FindingAdvice returns the advice of a finding as a sentence.
+func FindingAdvice(p catalog.MessageParts) remedy.Remedy {
+	switch {
+	case p.Advice == "":
+		return remedy.Remedy{}
+	case p.Accept == "":
+		return remedy.Say("%s.", p.Advice)
 	}
-	return advice[:end] + " " + CommandLine(files...) + advice[end:]
+	return remedy.Say("%s; %s and push again.", p.Advice, remedy.AcceptBinary.With(p.Accept))
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"symkeep/internal/api"
 	"symkeep/internal/auth/audit"
+	"symkeep/internal/catalog"
 )
 
 const (
@@ -78,15 +78,15 @@ var phrases = map[string]phrase{
 	"GET /api/v1/backup":                          {"download", "downloaded", "a backup", ""},
 	"POST /api/v1/backup/saved":                   {"report", "reported", "a complete backup", ""},
 	"PUT /api/v1/blobs/*":                         {"upload", "uploaded", "a lost blob", ""},
-	"POST /api/v1/bucket/set":                     {"set", "set", "the bucket", ""},
-	"POST /api/v1/bucket/remove":                  {"remove", "removed", "the bucket", ""},
-	"POST /api/v1/bucket/take-over":               {"take", "took", "over the bucket", ""},
-	"POST /api/v1/bucket/backup":                  {"start", "started", "a backup to the bucket", ""},
-	"POST /api/v1/bucket/compare":                 {"compare", "compared", "the bucket with the catalog", ""},
-	"POST /api/v1/bucket/compare/all":             {"compare", "compared", "all objects in the bucket with the catalog", ""},
+	"POST /api/v1/bucket/set":                     {"set", "set", "the backup location", ""},
+	"POST /api/v1/bucket/remove":                  {"remove", "removed", "the backup location", ""},
+	"POST /api/v1/bucket/take-over":               {"take", "took", "over the backup location", ""},
+	"POST /api/v1/bucket/backup":                  {"start", "started", "a backup", ""},
+	"POST /api/v1/bucket/compare":                 {"compare", "compared", "the backup location with the catalog", ""},
+	"POST /api/v1/bucket/compare/all":             {"compare", "compared", "all objects in the backup location with the catalog", ""},
 	"POST /api/v1/bucket/discard":                 {"discard", "discarded", "a kept backup", ""},
 
-	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "over the bucket despite a newer backup", ""},
+	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "over the backup location despite a newer backup", ""},
 }
 
 // ownAction returns the action of an entry, or actionPush for a request of an uploader of another project.
@@ -118,7 +118,7 @@ func AuditEntry(e audit.Entry) (what, details string) {
 	_ = json.Unmarshal(e.Details, &fields) // many entries have no details
 	what = strings.TrimSpace(p.what + " " + plainValue(fields[p.field]))
 	if e.Outcome != audit.Done {
-		return "tried to " + p.do + " " + what, Refusal(e.Error)
+		return "tried to " + p.do + " " + what, catalog.OldRefusal(e.Error)
 	}
 	var rest []string
 	if l := e.Login; l != nil {
@@ -154,10 +154,4 @@ func plainValue(value json.RawMessage) string {
 		return strings.Join(list, " ")
 	}
 	return string(value)
-}
-
-// Refusal returns why a request was refused, without the advice for commands.
-func Refusal(refusal string) string {
-	reason, _, _ := strings.Cut(strings.TrimSuffix(refusal, ": "+api.ErrRefused.Error()), ": set SYMKEEP_TOKEN")
-	return reason
 }

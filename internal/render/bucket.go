@@ -35,7 +35,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("versioning", "off, so deleted objects cannot be recovered")
 	}
 	if st.Directory != "" && !st.IsDirectory() {
-		row("unused", "--backup-dir "+st.Directory, "because the cluster has a bucket")
+		row("unused", "--backup-dir "+st.Directory, "because the cluster has another backup location")
 	}
 	stopped := st.NotBackingUp
 	if stopped != nil || st.Backup.At.IsZero() {
@@ -103,11 +103,11 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 func withoutBucket(st api.BucketStatus) string {
 	switch {
 	case st.Directory == "":
-		return "the cluster has no bucket: to start backups, " + startBackups
+		return "the cluster has no backup location: to start backups, " + startBackups
 	case len(st.Problems) > 0:
-		return "the cluster has no bucket"
+		return "the cluster has no backup location"
 	}
-	return "the cluster has no bucket: to back up to this node's --backup-dir, run `symkeep bucket set " + st.Directory + "`"
+	return "the cluster has no backup location: to back up to this node's --backup-dir, run `symkeep bucket set " + st.Directory + "`"
 }
 
 const startBackups = "set the node option SYMKEEP_BACKUP_DIR, or run `symkeep bucket set URL`"
@@ -167,15 +167,15 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 	case b.Upload.Lost > 0:
 		faults = append(faults, IncompleteBackup(b.Upload))
 	case b.Backup.At.IsZero():
-		add(b.BackupOld, "the first backup to the bucket is not complete, with "+Count(b.Waiting, "file")+" left to copy", seeBucketStatus)
+		add(b.BackupOld, "the first backup is not complete, with "+Count(b.Waiting, "file")+" left to copy", seeBucketStatus)
 	case b.Missed > 0:
 		add(true, MissedObjects, seeBucketStatus)
 	case len(b.Problems) > 0:
 		add(b.BackupOld, "the backup is "+b.BackupText()+", but there is a problem: "+b.Problems[0], seeBucketStatus)
 	case b.BackupOld:
-		add(true, "the last backup to the bucket is "+b.BackupText(), seeBucketStatus)
+		add(true, "the last backup is "+b.BackupText(), seeBucketStatus)
 	case b.Unchecked:
-		add(false, "this node has not checked the bucket since it started", seeBucketStatus)
+		add(false, "this node has not checked the backup location since it started", seeBucketStatus)
 	case b.Upload.Bad > 0 && b.Upload.Index > b.Compare.Index:
 		add(false, "the last backup found "+Count(b.Upload.Bad, "missing or corrupt object")+", and the nodes have uploaded the required objects again", checkLifecycleAdvice)
 	}
@@ -260,20 +260,20 @@ func PackageNames(packages []catalog.PackageName) string {
 // PurgeInBucket explains when purged files will be deleted from the bucket, and what may delay that. frozenMillis is how long
 // deletions remain paused after a restore. It returns "" if there is no bucket.
 func PurgeInBucket(b catalog.Bucket, frozenMillis int64, alarms []catalog.Alarm) string {
-	text := "the objects in the bucket "
+	text := "the objects in the backup location "
 	switch {
 	case b.URL == "":
 		return ""
 	case !b.Writable():
-		return text + "will remain until a takeover, because this cluster is not allowed to modify the bucket"
+		return text + "will remain until a takeover, because this cluster is not allowed to modify the backup location"
 	case b.Chain.Objector != "":
-		return text + "will remain until a takeover, because a second cluster also claims the bucket"
+		return text + "will remain until a takeover, because a second cluster also claims the backup location"
 	case frozenMillis > 0:
 		text += "will be deleted after " + Duration(time.Duration(frozenMillis)*time.Millisecond) + ", because the catalog was restored"
 	default:
 		text += "will be deleted " + Duration(catalog.ObjectionTime) + " after the backup triggered by this purge, which gives any clone of this cluster time to block the deletion"
 		if !b.IsDirectory() {
-			text += "; the bucket must have room for that backup"
+			text += "; the backup location must have room for that backup"
 		}
 	}
 	if slices.ContainsFunc(alarms, func(a catalog.Alarm) bool { return a.Code == catalog.AlarmBucket }) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/crash/signature"
 )
 
@@ -219,7 +220,7 @@ func calls(frames []api.Frame, foldable [][]bool) (rows []Call) {
 		row := Call{Frame: f.Frame, Address: address(f), Inlined: true, Scanned: ids[i].scanned, Guess: f.Guess, Text: f.Text}
 		row.module, row.other = f.Module, f.Other
 		if f.Other != nil {
-			row.Other = strings.TrimSuffix(f.Other.Function+" at "+Call{Place: *f.Other}.Location(), " at ")
+			row.Other = joinSet(" at ", f.Other.Function, Call{Place: *f.Other}.Location())
 		}
 		for n, place := range f.Inlines {
 			row.Place, row.foreign = place, foldable[i][n]
@@ -284,11 +285,11 @@ func gaps(modules []api.StackModule) []Gap {
 		if m.Why == nil || m.Why.System && len(m.Why.Keys) == 0 { // such as Android's compiled Java code, for which no symbols exist
 			continue
 		}
-		if m.Why.Vendor && LacksBuildID(m.Why.Problem) && !m.MissingSymbols { // no stack reaches it
+		if m.Why.Vendor && catalog.SaysNoBuildID(m.Why.Problem) && !m.MissingSymbols { // no stack reaches it
 			continue
 		}
-		g := Gap{Lookup: Lookup{Name: m.Filename, Problem: m.Why.Problem}, Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols, Pending: m.Pending}
-		g.UnknownName = !g.Vendor && strings.HasSuffix(g.Problem, api.NoFileOfName)
+		g := Gap{Lookup: newLookup(m.Filename, m.Why), Vendor: m.Why.System || m.Why.Vendor, HasSymbols: m.LoadedSymbols, Pending: m.Pending}
+		g.UnknownName = !g.Vendor && m.Why.UnknownName
 		if g.Problem == "" {
 			g.Role, g.Key = decisive(m.Why)
 		}

@@ -19,7 +19,7 @@ type Dump struct {
 func NewDump(modules []api.ModuleReport) (d Dump) {
 	for i := range modules {
 		m := &modules[i]
-		l := Lookup{Name: m.Module, Problem: m.Problem}
+		l := newLookup(m.Module, m)
 		l.Role, l.Key = decisive(m)
 		switch {
 		case m.System || m.Vendor:
@@ -111,7 +111,7 @@ func WriteAdvice(w io.Writer, lacking []Lookup) error {
 	var advices []string
 	modules := map[string][]Lookup{}
 	for _, l := range lacking {
-		advice := l.Advice()
+		advice := l.Advice().Text
 		if advice != "" && modules[advice] == nil {
 			advices = append(advices, advice)
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
 	"symkeep/internal/validate/causes"
@@ -35,7 +36,7 @@ type group struct {
 	label        string // the code, and what a policy did
 	remedy       string // see remedyOf
 	check        catalog.Check
-	advice       string
+	advice       catalog.MessageParts // of the first finding that has any
 	findings     int
 	files        int    // for findings about the package: number of findings
 	last         string // path of the last finding
@@ -76,11 +77,11 @@ func (a *Findings) addCause(c causes.Cause) {
 	}
 	a.counts[c.Severity]++
 	path, label, severity := c.Path, c.Label(), c.Worst()
-	remedy := a.remedyOf(c)
-	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == severity && g.label == label && g.remedy == remedy })
+	fix := a.remedyOf(c)
+	i := slices.IndexFunc(a.groups, func(g *group) bool { return g.severity == severity && g.label == label && g.remedy == fix })
 	if i < 0 {
 		i = len(a.groups)
-		a.groups = append(a.groups, &group{severity: severity, label: label, remedy: remedy, check: checks()[c.Code], rank: c.Rank()})
+		a.groups = append(a.groups, &group{severity: severity, label: label, remedy: fix, check: checks()[c.Code], rank: c.Rank()})
 	}
 	g := a.groups[i]
 	for _, f := range c.Consequences {
@@ -95,8 +96,8 @@ func (a *Findings) addCause(c causes.Cause) {
 	g.addWaivable(c)
 	if len(g.named) < maxNames {
 		parts := c.BriefParts(symid.BaseName(path))
-		if g.advice == "" && parts.Advice != "" {
-			g.advice = parts.Advice + "."
+		if g.advice.Advice == "" {
+			g.advice = parts
 		}
 		g.named = append(g.named, named{CleanLine(path), Clip(CleanLine(parts.Text), maxFound)})
 	}
@@ -108,8 +109,7 @@ func (a *Findings) remedyOf(c causes.Cause) string {
 	if len(a.groups) >= maxGroups || !validate.HasTrait(c.Code, validate.MissingLines|validate.Unserved|validate.ExplainsRank) {
 		return ""
 	}
-	remedy, _, _ := strings.Cut(c.Parts("").Advice, "`"+acceptCommand)
-	return remedy
+	return c.Parts("").Advice
 }
 
 func (g *group) addWaivable(c causes.Cause) {
@@ -121,11 +121,12 @@ func (g *group) addWaivable(c causes.Cause) {
 }
 
 // fullAdvice returns the advice of the first finding, with a command that covers the files of all of them.
-func (g *group) fullAdvice() string {
-	if len(g.waivable) == 0 {
-		return g.advice
+func (g *group) fullAdvice() remedy.Remedy {
+	parts := g.advice
+	if parts.Accept != "" && len(g.waivable) > 1 {
+		parts.Accept += " " + CommandLine(g.waivable[1:]...)
 	}
-	return extendAcceptCommand(g.advice, g.waivable[1:])
+	return FindingAdvice(parts)
 }
 
 // AddAll adds all findings about one file.
@@ -176,8 +177,10 @@ type Group struct {
 	Label        string   // the code, and what a policy did
 	Summary      string   // what the code means
 	Found        []string // texts about the first files, which begin with the path
+	FirstPath    string   // of the first text in Found; empty if that is about the package
 	Files        int      // number of files with such findings
 	Advice       string
+	PageAdvice   string   // the same for the web interface
 	Waivable     []string // names of the first files, if accepting their gaps excuses the finding
 	Consequences string   // a sentence; empty if there are none
 }
@@ -185,10 +188,13 @@ type Group struct {
 // Groups returns the findings by code: errors first, then those with the most files.
 func (a *Findings) Groups() (groups []Group) {
 	for _, g := range a.byImportance() {
-		out := Group{Severity: g.severity, Label: g.label, Files: g.files, Advice: cmp.Or(g.fullAdvice(), g.check.Advice), Waivable: g.waivable, Consequences: g.consequences.text()}
+		out := Group{Severity: g.severity, Label: g.label, FirstPath: g.named[0].path, Files: g.files, Waivable: g.waivable, Consequences: g.consequences.text()}
+		usual := catalog.MessageParts{Advice: g.check.Advice}.Accepting("PRODUCT FILE")
+		advice := cmp.Or(g.fullAdvice(), FindingAdvice(usual))
+		out.Advice, out.PageAdvice = advice.Text, advice.Page()
 		out.Summary, _, _ = strings.Cut(g.check.Summary, "; ")
 		for _, n := range g.named {
-			out.Found = append(out.Found, strings.TrimPrefix(n.path+": "+n.found, ": "))
+			out.Found = append(out.Found, joinSet(": ", n.path, n.found))
 		}
 		groups = append(groups, out)
 	}

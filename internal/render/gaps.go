@@ -10,7 +10,7 @@ import (
 
 // A GapEntry combines the gaps that affect the same binaries in the same way on different platforms.
 type GapEntry struct {
-	api.ReleaseGap // Files, Text and Next cover all the gaps. Package is set only if they share it
+	api.ReleaseGap // Files, Text, Next and Advice cover all the gaps. Package is set only if they share it
 	Platforms      []string
 	Gaps           []api.ReleaseGap
 }
@@ -96,6 +96,8 @@ func newGapEntry(gaps []api.ReleaseGap) GapEntry {
 	e.Files = slices.Compact(files)
 	e.Text = joinByPlatform(gaps, func(g api.ReleaseGap) string { return g.Text })
 	e.Next = joinByPlatform(gaps, func(g api.ReleaseGap) string { return g.Next })
+	e.Advice.Text = e.Next
+	e.Advice.OnPage = joinByPlatform(gaps, func(g api.ReleaseGap) string { return bothForms(g.Next, g.Advice).Page() })
 	return e
 }
 

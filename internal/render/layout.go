@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,9 +21,35 @@ const (
 	ErrorsLast
 )
 
-// Lines formats the findings in about room lines. Each code of infos gets one line. If the others need more room, it shortens warnings
-// first, and among these the codes with few files. complete reports whether it has left out no part of a warning or error.
+// A Paragraph describes the findings with one code.
+type Paragraph struct {
+	Severity catalog.Severity // empty for the list of codes that do not fit
+	Title    string           // the code, and how many files have it
+	Summary  string           // continues the title, and begins with punctuation
+	Lines    []string         // about the files, and what to do
+}
+
+// Plain returns the lines of a paragraph as plain text.
+func (p Paragraph) Plain() []string {
+	lines := []string{CleanLine(fmt.Sprintf("%-*s %s%s", Indent-1, cmp.Or(p.Severity, "also"), p.Title, p.Summary))}
+	for _, line := range p.Lines {
+		lines = append(lines, strings.Repeat(" ", Indent)+line)
+	}
+	return lines
+}
+
+// Lines returns the result of Paragraphs as plain text.
 func (a *Findings) Lines(room int, order Order) (text []string, complete bool) {
+	all, complete := a.Paragraphs(room, order)
+	for _, p := range all {
+		text = append(text, p.Plain()...)
+	}
+	return text, complete
+}
+
+// Paragraphs fits the findings into about room lines. Each code of infos gets one line. If the others need more room, it shortens warnings
+// first, and among these the codes with few files. complete reports whether it has left out no part of a warning or error.
+func (a *Findings) Paragraphs(room int, order Order) (all []Paragraph, complete bool) {
 	var blocks []*block
 	for _, g := range a.byImportance() {
 		blocks = append(blocks, newBlock(g))
@@ -31,15 +58,15 @@ func (a *Findings) Lines(room int, order Order) (text []string, complete bool) {
 	complete = len(rest) == 0 && !slices.ContainsFunc(blocks, (*block).shortened)
 	if order == ErrorsLast {
 		slices.SortStableFunc(blocks, func(x, y *block) int { return weight(x.severity) - weight(y.severity) })
-		text = others(rest)
+		all = others(rest)
 	}
 	for _, b := range blocks {
-		text = append(text, b.forms[b.form]...)
+		all = append(all, b.forms[b.form])
 	}
 	if order == ErrorsFirst {
-		text = append(text, others(rest)...)
+		all = append(all, others(rest)...)
 	}
-	return text, complete
+	return all, complete
 }
 
 // A form defines how detailed the findings of one code are.
@@ -54,18 +81,19 @@ const (
 // A block has the lines of a group in each form.
 type block struct {
 	*group
-	forms [3][]string
+	forms [3]Paragraph
 	form  form // the selected form
 }
 
 func newBlock(g *group) *block {
 	b := &block{group: g}
 	if g.severity == catalog.Info {
-		b.add(g.infoLine(), full, short, brief)
+		line := g.infoLine()
+		b.forms = [3]Paragraph{line, line, line}
 		return b
 	}
 	title, runs, more := g.title(), g.runs(), g.files-len(g.named)
-	b.add(title, full, short)
+	b.forms[full], b.forms[short] = title, title
 	if len(runs) == 1 {
 		b.add(runs[0].text(more), full, short)
 	} else {
@@ -78,34 +106,30 @@ func newBlock(g *group) *block {
 		b.add(runs[0].text(0), short)
 		b.add("also "+list(g.otherNames(runs[0]), more), short)
 	}
-	b.add(g.fullAdvice(), full, short)
+	b.add(g.fullAdvice().Text, full, short)
 	b.add(g.consequences.text(), full, short)
 	if name := g.named[0].path; name != "" && g.files > 1 {
-		title += ", such as " + name
+		title.Summary += ", such as " + name
 	} else if name != "" {
-		title += ": " + name
+		title.Summary += ": " + name
 	}
-	if g.advice != "" {
-		title += ". " + g.fullAdvice()
+	if advice := g.fullAdvice(); !advice.IsZero() {
+		title.Summary += ". " + advice.Text
 	}
-	b.add(title, brief)
-	if len(b.forms[short]) >= len(b.forms[full]) {
+	b.forms[brief] = title
+	if len(b.forms[short].Lines) >= len(b.forms[full].Lines) {
 		b.forms[short] = b.forms[full]
 	}
 	return b
 }
 
-// add adds a text to some forms. The first text of a form is its title, and the others are indented.
+// add adds a line to some forms.
 func (b *block) add(text string, forms ...form) {
 	if text == "" {
 		return
 	}
 	for _, f := range forms {
-		head := ""
-		if len(b.forms[f]) > 0 {
-			head = strings.Repeat(" ", Indent)
-		}
-		b.forms[f] = append(b.forms[f], head+CleanLine(text))
+		b.forms[f].Lines = append(b.forms[f].Lines, CleanLine(text))
 	}
 }
 
@@ -114,7 +138,7 @@ func (b *block) shortened() bool {
 	if b.severity == catalog.Info {
 		return false
 	}
-	return b.form == brief || b.form == short && len(b.forms[short]) != len(b.forms[full]) || b.findings > len(b.named)
+	return b.form == brief || b.form == short && len(b.forms[short].Lines) != len(b.forms[full].Lines) || b.findings > len(b.named)
 }
 
 // fit shortens blocks, which are sorted by importance, until they have about room lines. It returns the
@@ -145,13 +169,13 @@ func shorten(blocks []*block, room int, severity catalog.Severity, to form) {
 func lines(blocks []*block) int {
 	n := 0
 	for _, b := range blocks {
-		n += len(b.forms[b.form])
+		n += 1 + len(b.forms[b.form].Lines)
 	}
 	return n
 }
 
 // others returns one line with the codes that do not fit.
-func others(blocks []*block) []string {
+func others(blocks []*block) []Paragraph {
 	if len(blocks) == 0 {
 		return nil
 	}
@@ -160,27 +184,27 @@ func others(blocks []*block) []string {
 		codes = append(codes, b.label)
 	}
 	more := max(0, len(codes)-maxNames)
-	return []string{"also     " + list(codes[:len(codes)-more], more)}
+	return []Paragraph{{Title: list(codes[:len(codes)-more], more)}}
 }
 
 // title returns the first line of a group.
-func (g *group) title() string {
-	title := fmt.Sprintf("%-8s %s", g.severity, g.label)
+func (g *group) title() Paragraph {
+	p := Paragraph{Severity: g.severity, Title: g.label}
 	if g.findings > 1 && g.last != "" {
-		title += " in " + Count(g.files, "file")
+		p.Title += " in " + Count(g.files, "file")
 	}
 	if g.findings > g.files {
-		title += ", " + Count(g.findings, "finding")
+		p.Title += ", " + Count(g.findings, "finding")
 	}
 	if summary, _, _ := strings.Cut(g.check.Summary, "; "); summary != "" {
-		title += ": " + summary
+		p.Summary = ": " + summary
 	}
-	return title
+	return p
 }
 
 // infoLine describes a group of infos by its first file.
-func (g *group) infoLine() string {
-	line, first := fmt.Sprintf("%-8s %s", g.severity, g.label), g.named[0]
+func (g *group) infoLine() Paragraph {
+	line, first := g.label, g.named[0]
 	switch {
 	case first.path == "":
 	case g.files > 1:
@@ -188,7 +212,7 @@ func (g *group) infoLine() string {
 	default:
 		line += " in " + first.path
 	}
-	return line + ": " + first.found
+	return Paragraph{Severity: g.severity, Title: line, Summary: ": " + first.found}
 }
 
 // A run has the names of files with the same text.

@@ -2,10 +2,10 @@ package render
 
 import (
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 )
 
 // A Lookup is a module or a key with its answer, as the page Find and the command `symkeep find` show it. Its texts begin in
@@ -15,18 +15,14 @@ type Lookup struct {
 	Key     *api.FindResponse // nil if the module has no key
 	Role    api.KeyRole
 	Problem string // reason why the module has no key
+
+	Parts  api.Advisory // as in api.ModuleReport
+	Waived bool         // likewise
 }
 
-// Parts of the problem of a module without a key.
-const (
-	// NoBuildID begins the problem if the module's file has no ID, as opposed to a crash that omits it. Clients send this text.
-	NoBuildID = "the module has no build ID"
-	// AcceptedGap ends the problem if a product has accepted it.
-	AcceptedGap = "; the product has accepted this gap"
-)
-
-// LacksBuildID reports whether a module's problem is that its file has no ID.
-func LacksBuildID(problem string) bool { return strings.HasPrefix(problem, NoBuildID) }
+func newLookup(name string, m *api.ModuleReport) Lookup {
+	return Lookup{Name: name, Problem: m.Problem, Parts: m.Parts, Waived: m.Waived}
+}
 
 // State returns the answer in one or two words.
 func (l Lookup) State() string {
@@ -74,7 +70,7 @@ func (l Lookup) hasOtherArtifact() bool {
 // IsWaived reports whether a product has accepted that the module has no debug information.
 func (l Lookup) IsWaived() bool {
 	if l.Key == nil {
-		return strings.HasSuffix(l.Problem, AcceptedGap)
+		return l.Waived
 	}
 	return l.Key.Exempt == catalog.ExemptWaiver
 }
@@ -137,18 +133,26 @@ func (l Lookup) notPushed() string {
 }
 
 // Advice returns what to do if the file is not served.
-func (l Lookup) Advice() string {
+func (l Lookup) Advice() remedy.Remedy {
 	switch {
-	case l.Key == nil && l.Problem == NoBuildID:
-		return "link it with `-Wl,--build-id` and push that build, because only a build ID can match a crash to its symbols"
+	case l.Key == nil && catalog.SaysOnlyNoBuildID(l.Problem):
+		return remedy.Say("link it with `-Wl,--build-id` and push that build, because only a build ID can match a crash to its symbols")
 	case l.Key == nil || l.Key.IsServed():
-		return ""
+		return remedy.Remedy{}
 	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":
-		return UpstreamAdvice(l.Key.Upstreams)
+		return remedy.Say("%s", UpstreamAdvice(l.Key.Upstreams))
 	case l.Key.Answer == api.AnswerNeverSeen && (len(l.Key.Near) == 0 || l.Key.Near[0].Relation == api.OtherID):
-		return strings.TrimSuffix("push the files from the build that you are debugging; "+l.Key.Remedy, "; ")
+		return remedy.Join("; ", remedy.Say("push the files from the build that you are debugging"), bothForms(l.Key.Remedy, l.Key.Advice))
 	}
-	return l.Key.Next
+	return bothForms(l.Key.Next, l.Key.Advice)
+}
+
+// bothForms returns a text of a response as a remedy. It has a page form if the response's typed remedy is the same text.
+func bothForms(text string, typed remedy.Remedy) remedy.Remedy {
+	if typed.Text == text {
+		return typed
+	}
+	return remedy.Say("%s", text)
 }
 
 // Package returns the package that the answer is about. The id is empty if there is none.

@@ -64,7 +64,7 @@ func FirstOf(names []string, n int) string {
 
 // Acceptance says who has accepted a gap, when and why.
 func Acceptance(a catalog.Acceptance) string {
-	return strings.TrimSuffix("Accepted by "+cmp.Or(a.By, "somebody")+" on "+a.At.Format(time.DateOnly)+": "+a.Reason, ": ")
+	return joinSet(": ", "Accepted by "+cmp.Or(a.By, "somebody")+" on "+a.At.Format(time.DateOnly), a.Reason)
 }
 
 // AcceptedGaps says which gaps of its pattern an acceptance covers.

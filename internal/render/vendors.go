@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/upstream"
 )
 
@@ -15,17 +16,17 @@ import (
 type vendor struct {
 	system   string
 	upstream []string // names of presets
-	add      Advice
+	add      remedy.ID
 	other    string // follows the advice
 	has      func(name string, a *api.FindResponse) bool
 }
 
 var vendors = []vendor{
-	{"Windows", []string{"microsoft"}, AdviceAddMicrosoft, "", func(name string, _ *api.FindResponse) bool {
+	{"Windows", []string{"microsoft"}, remedy.AddMicrosoft, "", func(name string, _ *api.FindResponse) bool {
 		return slices.Contains([]string{".dll", ".exe", ".drv", ".sys"}, path.Ext(name))
 	}},
 	// The libraries of Android have no public server, and no version in their names.
-	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, adviceAddDebian, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name string, a *api.FindResponse) bool {
+	{"Linux", []string{"debian", "ubuntu", "fedora", "arch"}, remedy.AddDebian, " (or ubuntu, fedora or arch, depending on where the crash happened)", func(name string, a *api.FindResponse) bool {
 		hasVersion := strings.Contains(name, ".so.") || strings.Contains(name, "-2.")
 		return strings.Contains(a.Query, "buildid") && (hasVersion || isSystemFileOfImage(a))
 	}},
@@ -37,10 +38,10 @@ func isSystemFileOfImage(a *api.FindResponse) bool {
 }
 
 // UpstreamsToAdd names the upstreams that have the symbols of modules of the system, and that the cluster does not ask yet.
-func UpstreamsToAdd(modules []Lookup) (advice []string) {
+func UpstreamsToAdd(modules []Lookup) (advice []remedy.Remedy) {
 	for _, l := range modules {
 		if a := l.Key; a != nil && a.Limited && a.Remedy != "" { // its answers do not say which upstreams exist
-			return []string{"for " + CleanLine(l.Name) + ": " + CleanLine(a.Remedy)}
+			return []remedy.Remedy{remedy.Say("for %s: %s", CleanLine(l.Name), bothForms(CleanLine(a.Remedy), a.Advice))}
 		}
 	}
 	for _, v := range vendors {
@@ -52,7 +53,7 @@ func UpstreamsToAdd(modules []Lookup) (advice []string) {
 			}
 		}
 		if len(names) > 0 {
-			advice = append(advice, "for "+Count(len(names), v.system+" module")+", "+v.add.Text()+v.other)
+			advice = append(advice, remedy.Say("for %s, %s%s", Count(len(names), v.system+" module"), v.add.With(), v.other))
 		}
 	}
 	return advice
@@ -64,7 +65,7 @@ func (v vendor) isAsked(a upstream.Answer) bool {
 }
 
 // UpstreamsToAdd is the function of that name for the modules of the system in the stacks.
-func (c Crash) UpstreamsToAdd() []string {
+func (c Crash) UpstreamsToAdd() []remedy.Remedy {
 	var modules []Lookup
 	for _, g := range c.Gaps {
 		if g.Vendor {
@@ -75,9 +76,9 @@ func (c Crash) UpstreamsToAdd() []string {
 }
 
 // WriteNext writes what to do next.
-func WriteNext(w io.Writer, advice []string) error {
-	for _, text := range advice {
-		if err := Linef(w, "next: %s", text); err != nil {
+func WriteNext(w io.Writer, advice []remedy.Remedy) error {
+	for _, r := range advice {
+		if err := Linef(w, "next: %s", r.Text); err != nil {
 			return err
 		}
 	}

@@ -168,4 +168,4 @@ var codeByID = func() map[string]*Code {
 }()
 
 // thirdPartyAdvice ends the advice of findings that a waiver excuses. The validating node fills in the command.
-const thirdPartyAdvice = "; for a third-party binary, run `symkeep release accept PRODUCT FILE` and push again"
+const thirdPartyAdvice = catalog.AcceptPlaceholder

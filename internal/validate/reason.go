@@ -31,6 +31,7 @@ func makeInfo(f *catalog.Finding, reason catalog.Reason) {
 	if old == catalog.ReasonNothingServed || old == catalog.ReasonNoLines || saysTheSame {
 		f.RemoveClause(reasonClauses[old])
 	}
-	f.Severity, f.Policy, f.Message = catalog.Info, "", f.Parts("").Text
+	f.Severity, f.Policy = catalog.Info, ""
+	f.SetParts(catalog.MessageParts{Text: f.Parts("").Text})
 	addReason(f, reason)
 }

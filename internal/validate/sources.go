@@ -210,7 +210,7 @@ func (s *subject) checkSource() error {
 func checkSources(p *pkg) error {
 	if p.skipped != "" {
 		parts := catalog.MessageParts{Text: "some source files were skipped: " + p.skipped, Advice: "Push from the checkout that was compiled, before anything changes it"}
-		p.found = append(p.found, catalog.NewFinding("GEN-SOURCE", catalog.Warning, parts.Message()))
+		p.found = append(p.found, parts.Finding("GEN-SOURCE", catalog.Warning))
 	}
 	stored := map[string]*subject{}
 	for _, s := range p.subjects {
@@ -278,11 +278,11 @@ func checkSources(p *pkg) error {
 
 // OtherSourceServed returns the finding for a source file that doesn't replace the different one of another package.
 func OtherSourceServed(file string, other catalog.PackageID) catalog.Finding {
-	return catalog.NewFinding("GEN-SOURCE", catalog.Warning, catalog.MessageParts{
+	return catalog.MessageParts{
 		Name:   symid.BaseName(file),
 		Text:   fmt.Sprintf("package %s has a different text for the same binary, and debuggers get that one", other),
 		Advice: "If yours is the file that was compiled, delete that package",
-	}.Message())
+	}.Finding("GEN-SOURCE", catalog.Warning)
 }
 
 // noFileName escapes what no file name may hold.

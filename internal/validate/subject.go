@@ -69,17 +69,17 @@ func (s *subject) addAs(sev catalog.Severity, code string, off int64, format str
 
 // addWithAdvice is addAs for a cause that the usual advice for the code would not fix.
 func (s *subject) addWithAdvice(sev catalog.Severity, code string, off int64, text, advice string) {
-	msg := catalog.MessageParts{Name: s.name, Text: text, Advice: advice}.Message()
-	if len(msg) > mostMessage {
-		msg = strings.ToValidUTF8(msg[:mostMessage], "") + "..."
+	parts := catalog.MessageParts{Name: s.name, Text: text, Advice: advice}
+	if msg := parts.Message(); len(msg) > mostMessage {
+		parts = catalog.MessageParts{Text: strings.ToValidUTF8(msg[:mostMessage], "") + "..."}
 	}
-	s.found = append(s.found, located{Finding: catalog.NewFinding(code, sev, msg), off: off})
+	s.found = append(s.found, located{Finding: parts.Finding(code, sev), off: off})
 }
 
 // NewFinding returns a finding about a file with the severity and the advice of its code.
 func NewFinding(code, file, text string) catalog.Finding {
 	c := codeByID[code]
-	return catalog.NewFinding(code, c.Severity, catalog.MessageParts{Name: symid.BaseName(file), Text: text, Advice: c.Advice}.Message())
+	return catalog.MessageParts{Name: symid.BaseName(file), Text: text, Advice: c.Advice}.Finding(code, c.Severity)
 }
 
 // linkLast sets the links of the finding that was just added. Names and IDs come from the file, so it omits absurdly long ones.

@@ -260,7 +260,7 @@ func (p *pkg) need(s *subject, code string, k symid.Key) {
 func (p *pkg) add(code, format string, args ...any) {
 	c := codeByID[code]
 	parts := catalog.MessageParts{Text: fmt.Sprintf(format, args...), Advice: c.Advice}
-	p.found = append(p.found, catalog.NewFinding(c.ID, c.Severity, parts.Message()))
+	p.found = append(p.found, parts.Finding(c.ID, c.Severity))
 }
 
 // factsOf calls f for every file whose check left facts of type T.

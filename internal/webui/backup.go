@@ -33,7 +33,7 @@ func bucketBackup(b api.BucketStatus) (found, do string) {
 	if faults := render.BucketFaults(b); len(faults) > 0 {
 		return faults[0].Found, faults[0].Do
 	}
-	place := "the bucket"
+	place := "the backup location"
 	if b.IsDirectory() {
 		place = "the backup directory"
 	}

@@ -13,7 +13,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/signature"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const crashesPath = "/ui/crashes"
@@ -26,8 +28,8 @@ type groupsView struct {
 	api.CrashGroups
 	Summary   string
 	Shown     []groupView
-	Gaps      []render.Gap // of the visitor's own modules
-	Upstreams []string     // to add
+	Gaps      []moduleGap // of the visitor's own modules
+	Upstreams []string    // to add
 
 	FailedNames, GapNames []string
 }
@@ -55,8 +57,8 @@ type crashRow struct {
 // showGroups adds the crashes of many files to a page.
 func (v *findView) showGroups(all api.CrashGroups, p *Page) {
 	rest := render.NewCrash(api.Stacks{Modules: all.Lacking})
-	g := &groupsView{CrashGroups: all, Summary: strings.TrimSuffix(sentence(render.GroupsSummary(all)), "."), Upstreams: rest.UpstreamsToAdd()}
-	g.Gaps = slices.DeleteFunc(rest.Gaps, func(g render.Gap) bool { return g.Vendor })
+	g := &groupsView{CrashGroups: all, Summary: capitalized(render.GroupsSummary(all)), Upstreams: adviceTexts(rest.UpstreamsToAdd())}
+	g.Gaps = moduleGaps(slices.DeleteFunc(rest.Gaps, func(g render.Gap) bool { return g.Vendor }))
 	for _, gap := range g.Gaps {
 		g.GapNames = append(g.GapNames, gap.Name)
 	}
@@ -106,7 +108,7 @@ func (u *UI) submitCrashes(w http.ResponseWriter, r *http.Request) {
 	switch unread := slices.Concat(all.Failed, all.Skipped); {
 	case err != nil:
 	case up.files == 0:
-		err = invalidFile("no files were selected: choose crash dumps, a directory or an archive")
+		err = errmsg.Advise(invalidFile("no files were selected"), remedy.Say("choose crash dumps, a directory or an archive"))
 	case up.files == 1 && (up.first.Stacks != nil || up.first.Find != nil):
 		up.first.Groups = nil
 		up.first, err = checkFound(up.name, up.first)
@@ -147,7 +149,7 @@ func (u *UI) readUpload(r *http.Request, up *crashUpload) error {
 			if up.files > 0 {
 				up.groups.Fail(pathOf(part), "the rules were ignored because they arrived after other files: enable JavaScript so that they are uploaded first")
 			} else if err := up.rules.Read(part); err != nil {
-				return invalidFile(pathOf(part) + ": " + err.Error())
+				return invalidFile(pathOf(part) + ": " + message(err))
 			}
 		case up.groups.Files() >= maxUploads:
 			up.groups.Fail(pathOf(part), "this page reads at most "+render.Count(maxUploads, "file")+", so this file and all later ones were skipped: use `symkeep symbolicate DIRECTORY` to read them all")

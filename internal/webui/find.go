@@ -310,9 +310,14 @@ func sentence(s string) string {
 	if s == "" {
 		return ""
 	}
+	return strings.TrimRight(capitalized(s), ".") + "."
+}
+
+// capitalized returns a text with a capital letter at its start, unless it starts with a name.
+func capitalized(s string) string {
 	b := []byte(s)
-	if first, _, _ := bytes.Cut(b, []byte(" ")); !bytes.ContainsAny(first, "./_:") { // do not change a name
+	if first, _, _ := bytes.Cut(b, []byte(" ")); len(first) > 0 && !bytes.ContainsAny(first, "./_:") {
 		b[0] = bytes.ToUpper(b[:1])[0]
 	}
-	return strings.TrimRight(string(b), ".") + "."
+	return string(b)
 }

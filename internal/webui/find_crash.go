@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
 )
@@ -26,11 +27,11 @@ type crashView struct {
 	Reason, System string
 	Upstreams      []string // to add
 	Threads        []threadView
-	LeftOut        bool         // some threads or frames are not shown
-	Gaps           []render.Gap // of the visitor's own modules
-	MoreGaps       int          // that only the tables list
-	Behind         string       // reason why the stacks may be out of date
-	Choice         *buildForm   // nil if all modules of the visitor have ids
+	LeftOut        bool        // some threads or frames are not shown
+	Gaps           []moduleGap // of the visitor's own modules
+	MoreGaps       int         // that only the tables list
+	Behind         string      // reason why the stacks may be out of date
+	Choice         *buildForm  // nil if all modules of the visitor have ids
 
 	Notes []noteView // what the file lacks
 
@@ -39,15 +40,25 @@ type crashView struct {
 	SourcesDenied                           bool // the visitor's token may not read source files
 }
 
-// A noteView is a note above the stacks. The details of a long one are collapsed, so that they don't push the frames off the screen.
+// A moduleGap says which file a module lacks, and what to do.
+type moduleGap struct{ Name, Effect, Reason, Advice string }
+
+func moduleGaps(gaps []render.Gap) (views []moduleGap) {
+	for _, g := range gaps {
+		l := lookup{g.Lookup}
+		views = append(views, moduleGap{g.Name, g.Effect(), l.reason(), l.advice()})
+	}
+	return views
+}
+
+// A noteView is a note above the stacks. The remedy of a long one is collapsed, so that it doesn't push the frames off the screen.
 type noteView struct{ Summary, Details string }
 
-func newNoteView(text string) noteView {
-	if len(text) <= maxPlainNote {
-		return noteView{Summary: text}
+func newNoteView(note api.Advisory) noteView {
+	if len(note.Line()) <= maxPlainNote {
+		return noteView{Summary: twoLines(note)}
 	}
-	summary, details, _ := strings.Cut(text, ": ")
-	return noteView{summary, details}
+	return noteView{note.Text, note.Remedy.Page()}
 }
 
 // A buildView says which version has crashed.
@@ -166,9 +177,9 @@ func hasPlainOffsets(c *api.Crash) bool {
 
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
-	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: c.UpstreamsToAdd(), Behind: stacks.Behind}
+	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: adviceTexts(c.UpstreamsToAdd()), Behind: stacks.Behind}
 	for _, text := range c.Notes {
-		v.Notes = append(v.Notes, newNoteView(text))
+		v.Notes = append(v.Notes, newNoteView(stacks.Advisories.Of(text)))
 	}
 	foreign := map[string]bool{} // a library of the system may have been pushed only for its unwind rules
 	for _, t := range stacks.Threads {
@@ -177,7 +188,7 @@ func newCrashView(stacks api.Stacks) *crashView {
 		}
 	}
 	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor || foreign[g.Name] })
-	v.Gaps = own[:min(len(own), maxGaps)]
+	v.Gaps = moduleGaps(own[:min(len(own), maxGaps)])
 	v.MoreGaps = len(own) - len(v.Gaps)
 	var hasLines, hasSources bool
 	rows := 0
@@ -186,6 +197,9 @@ func newCrashView(stacks api.Stacks) *crashView {
 			break
 		}
 		rows += 1 + len(t.Calls)
+		for i := range t.Calls {
+			t.Calls[i].Guess = twoLines(stacks.Advisories.Of(t.Calls[i].Guess))
+		}
 		v.Threads = append(v.Threads, newThreadView(t))
 		for _, call := range t.Calls {
 			v.Inlined, v.Scanned, v.Folded = v.Inlined || call.Inlined, v.Scanned || call.Scanned, v.Folded || len(call.Folded) > 0
@@ -257,7 +271,7 @@ func gapTables(stacks api.Stacks) []*Table {
 
 // isUnserved reports whether a module has no symbols because its file has no build ID, so that no choice of a build would help.
 func isUnserved(m api.StackModule) bool {
-	return m.Why != nil && render.LacksBuildID(m.Why.Problem) && len(m.Builds) == 0
+	return m.Why != nil && catalog.SaysNoBuildID(m.Why.Problem) && len(m.Builds) == 0
 }
 
 // needsChoice reports whether the form is useful for a module without keys. A visitor who has chosen a build must be able to correct it.
@@ -281,7 +295,8 @@ func withUnserved(report api.FileReport, stacks *api.Stacks) api.FileReport {
 	report.Modules = slices.Clone(report.Modules)
 	for i, m := range report.Modules {
 		if why := unserved[m.Module]; why != nil && len(m.Keys) == 0 {
-			report.Modules[i].Problem, report.Modules[i].Vendor = why.Problem, why.Vendor
+			m.Problem, m.Parts, m.Vendor, m.Waived = why.Problem, why.Parts, why.Vendor, why.Waived
+			report.Modules[i] = m
 		}
 	}
 	return report
@@ -332,7 +347,7 @@ func newBuildForm(l fileLink, stacks api.Stacks, choice buildChoice) *buildForm 
 		name := l.Crash.Modules[i].Name
 		if slices.Contains(nameless, render.Lookup{Name: name}) {
 			f.Done = f.Done && (!m.MissingSymbols || isUnserved(m))
-			if choice.files[i] != "" || m.Why != nil && strings.HasSuffix(m.Why.Problem, api.NoFileOfName) || strings.Contains(name, " ") || name == api.UnnamedProgram {
+			if choice.files[i] != "" || m.Why != nil && m.Why.UnknownName || strings.Contains(name, " ") || name == api.UnnamedProgram {
 				f.Unknown = append(f.Unknown, fileChoice{name, fileField + strconv.Itoa(i), choice.files[i]})
 			}
 		}

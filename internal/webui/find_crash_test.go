@@ -13,7 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // crashAPI returns an API that finds two threads in any file. The second has crashed.
@@ -89,7 +89,7 @@ func TestDoubtsOnPage(t *testing.T) {
 			{Text: "garbled" + evil},
 			{Place: api.Place{Function: "b"}, Guess: "no rule led here" + evil},
 		}}},
-		Modules: []api.StackModule{{Filename: "lib" + evil, MissingSymbols: true, Why: &api.ModuleReport{Problem: api.NoFileOfName}}},
+		Modules: []api.StackModule{{Filename: "lib" + evil, MissingSymbols: true, Why: &api.ModuleReport{Problem: api.NoFileOfName, UnknownName: true}}},
 	}
 	f.answers["POST /api/v1/symbolicate"] = stacks
 	address := attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`)
@@ -107,8 +107,9 @@ func TestDoubtsAreExplainedOnce(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		frames = append(frames, api.Frame{Place: api.Place{Function: name}, Guess: "derived from a guess"})
 	}
-	note := "rules are missing: " + strings.Repeat("push them ", maxPlainNote/10)
-	f.answers["POST /api/v1/symbolicate"] = api.Stacks{Notes: []string{note}, Threads: []api.Stack{{Frames: frames}}}
+	var parts api.Advisories
+	note := parts.Add("rules are missing", remedy.Say("%s", strings.Repeat("push them ", maxPlainNote/10)))
+	f.answers["POST /api/v1/symbolicate"] = api.Stacks{Notes: []string{note}, Advisories: parts, Threads: []api.Stack{{Frames: frames}}}
 	page := f.visit("GET", attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`))
 	wantPage(t, page, 200, "<summary>Rules are missing.</summary><p>Push them")
 	marks := strings.Count(page.Body.String(), `</code> <span class="mark warn">guess`)
@@ -120,10 +121,10 @@ func TestDoubtsAreExplainedOnce(t *testing.T) {
 
 // TestAcceptedLibraryWithoutID expects neither a question nor an alert, because the visitor can do nothing.
 func TestAcceptedLibraryWithoutID(t *testing.T) {
-	crash := api.Crash{Modules: []api.CrashModule{{Name: "liblic.so", Problem: render.NoBuildID}}}
-	why := api.ModuleReport{Problem: render.NoBuildID + render.AcceptedGap, Vendor: true}
+	crash := api.Crash{Modules: []api.CrashModule{{Name: "liblic.so", Problem: catalog.NoBuildID}}}
+	why := api.ModuleReport{Problem: catalog.NoBuildID + "; the product has accepted this gap", Vendor: true, Waived: true}
 	stacks := api.Stacks{Modules: []api.StackModule{{Filename: "app", LoadedSymbols: true}, {Filename: "liblic.so", MissingSymbols: true, Why: &why}}}
-	report := api.FileReport{Modules: []api.ModuleReport{{Module: "app", Complete: true}, {Module: "liblic.so", Problem: render.NoBuildID}}}
+	report := api.FileReport{Modules: []api.ModuleReport{{Module: "app", Complete: true}, {Module: "liblic.so", Problem: catalog.NoBuildID}}}
 	var v findView
 	var p Page
 	v.show(api.FileStacks{Stacks: &stacks, Find: &report}, fileLink{Crash: &crash}, buildChoice{}, &p)
@@ -200,7 +201,7 @@ func TestAdviceBelowStacks(t *testing.T) {
 	f := crashAPI()
 	found := f.answers["POST /api/v1/symbolicate/file"].(api.FileStacks)
 	found.Stacks.Threads[1].Frames[0].Inlines = nil
-	found.Stacks.Modules[0].Why.Problem = render.NoBuildID
+	found.Stacks.Modules[0].Why.Problem = catalog.NoBuildID
 	wantPage(t, f.drop("core"), 200, "<code>-Wl,--build-id</code>", "<code>--sources</code>")
 	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RoleReader, NoSources: true}
 	wantPage(t, f.drop("core"), 200, "Your token has no source access", "!--sources")

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A fileLink contains the keys and the frames of an uploaded file, but no answers. It is part of the address of the result.
@@ -224,7 +225,7 @@ func parseLink(text string) (l fileLink, err error) {
 	return l, nil
 }
 
-var errLink = errmsg.Errorf(catalog.ErrInvalid, "this link is truncated or corrupt, so upload the file again")
+var errLink = errmsg.New(catalog.ErrInvalid, remedy.Say("upload the file again"), "this link is truncated or corrupt")
 
 // add adds the fact in a line, and reports whether the line is valid at this position.
 func (l *fileLink) add(kind, text string) bool {

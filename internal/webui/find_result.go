@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -55,9 +56,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 			r.noteEmbedded(m.Module, &m.Keys[i].FindResponse)
 		}
 	}
-	for _, text := range render.UpstreamsToAdd(dump.Vendor) {
-		r.Upstreams = append(r.Upstreams, sentence(text))
-	}
+	r.Upstreams = append(r.Upstreams, adviceTexts(render.UpstreamsToAdd(dump.Vendor))...)
 	return r, moduleTables("Modules", slices.Concat(lacking, complete), vendor)
 }
 
@@ -149,7 +148,7 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 			}
 			finding := Cell{}
 			if len(f.Findings) > 0 {
-				finding = proseCell(f.Findings[0].Label() + ": " + f.Findings[0].Message)
+				finding = findingCell(f.Findings[0])
 			}
 			t.Rows = append(t.Rows, []Cell{text(f.Path), st, packageLink(f.Candidate.Package, f.Product, f.Version), stamp(f.At), text(strings.Join(f.Holders, ", ")), finding})
 		}
@@ -163,6 +162,13 @@ func keyResult(a api.FindResponse) (*findResult, []*Table) {
 		tables = append(tables, t)
 	}
 	return r, tables
+}
+
+func findingCell(f catalog.Finding) Cell {
+	parts := f.Parts("")
+	c := proseCell(f.Label() + ": " + parts.Text)
+	c.Note, c.Data = render.FindingAdvice(parts).Page(), f.Label()+": "+f.Message
+	return c
 }
 
 func isListed(found []api.FoundFile, f api.FoundFile) bool {
@@ -234,9 +240,14 @@ func (l lookup) state() Cell {
 	return c
 }
 
-func (l lookup) reason() string { return sentence(l.Reason()) }
+func (l lookup) reason() string {
+	if !l.Parts.Remedy.IsZero() {
+		return sentence(l.Parts.Text)
+	}
+	return sentence(l.Reason())
+}
 
-func (l lookup) advice() string { return sentence(l.Advice()) }
+func (l lookup) advice() string { return sentence(cmp.Or(l.Parts.Remedy, l.Advice()).Page()) }
 
 // packageCell returns a link to the package that the answer is about.
 func (l lookup) packageCell() Cell {

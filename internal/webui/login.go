@@ -8,7 +8,6 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
-	"symkeep/internal/render"
 )
 
 // Sessions creates the cookies with which browsers stay logged in.
@@ -48,7 +47,7 @@ func (u *UI) showLogin(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, l.Next, http.StatusSeeOther) // the token was not refused
 			return
 		}
-		l.Error = "Your login is no longer valid. Log in again."
+		l.Error = "Your login is no longer valid.\nLog in again."
 		deleteCookie(w, r, u.sessions.SessionCookie())
 	}
 	u.askForToken(w, r, l)
@@ -76,7 +75,7 @@ func (u *UI) logIn(w http.ResponseWriter, r *http.Request) {
 	}
 	who, err := u.api.LogInWith(r.Context(), secret)
 	if err != nil {
-		l.Error = render.Refusal(message(err))
+		l.Error = message(err)
 		u.askForToken(w, r, l)
 		return
 	}

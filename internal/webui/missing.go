@@ -33,7 +33,7 @@ func (u *UI) missing(r request) (*Page, error) {
 		if text := r.param(name); text != "" {
 			var err error
 			if *day, err = time.Parse(time.DateOnly, text); err != nil {
-				return form, badInput("The date %.80q is not valid. Use the format 2026-12-31.", text)
+				return form, badInputWith("Use the format 2026-12-31.", "The date %.80q is not valid.", text)
 			}
 		}
 	}
@@ -101,7 +101,8 @@ func missingTables(r request, list api.MissingSymbols) []*Table {
 }
 
 func missingLookup(m api.MissingSymbol) lookup {
-	return lookup{render.Lookup{Name: cmp.Or(m.Module, namelessModule), Role: m.Role, Key: &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}}}
+	answer := &api.FindResponse{Query: m.Key, Answer: m.Answer, Text: m.Text, Next: m.Next, Advice: m.Advice, Note: m.Note, Near: m.Near, Upstreams: m.Upstreams}
+	return lookup{render.Lookup{Name: cmp.Or(m.Module, namelessModule), Role: m.Role, Key: answer}}
 }
 
 // missingRow returns a row for the page, which has fewer columns than an export.

@@ -62,7 +62,7 @@ func (u *UI) ignoreModules(r request) (outcome, error) {
 // but would not hide them.
 func (u *UI) countIgnored(r request, pattern string) (int, error) {
 	if pattern == "" || strings.EqualFold(pattern, namelessModule) {
-		return 0, badInput("Enter a file name or an ID. To ignore an unknown module, click Ignore in its row.")
+		return 0, badInputWith("Enter a file name or an ID. To ignore an unknown module, click Ignore in its row.", "Nothing was ignored.")
 	}
 	found, err := u.api.Missing(r.Context(), api.MissingQuery{Name: pattern, Ignored: true, Limit: api.MaxMissing})
 	if err != nil || len(found.Missing) == 0 {
@@ -71,7 +71,7 @@ func (u *UI) countIgnored(r request, pattern string) (int, error) {
 	example := cmp.Or(found.Missing[0].Module, found.Missing[0].ID)
 	hidden := slices.DeleteFunc(found.Missing, func(m api.MissingSymbol) bool { return !catalog.IgnoresSymbol([]string{pattern}, m.Module, m.ID) })
 	if len(hidden) == 0 {
-		return 0, badInput("Nothing was ignored, because `%s` is only a part of `%s`. Enter all of it, or a pattern such as `*%[1]s*`.", pattern, example)
+		return 0, badInputWith("Enter all of it, or a pattern such as `*"+pattern+"*`.", "Nothing was ignored, because `%s` is only a part of `%s`.", pattern, example)
 	}
 	return len(hidden), nil
 }

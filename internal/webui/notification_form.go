@@ -97,7 +97,7 @@ func (u *UI) saveNewRule(r request, rule catalog.NotifyRule) (outcome, error) {
 		return o, err
 	}
 	if slices.ContainsFunc(stored.Rules, func(other catalog.NotifyRule) bool { return other.Name == rule.Name }) {
-		return o, badInput("A rule named %.80q already exists. Choose another name. To correct that rule and keep its queued messages, use `symkeep notify set`.", rule.Name)
+		return o, badInputWith("Choose another name. To correct that rule and keep its queued messages, use `symkeep notify set`.", "A rule named %.80q already exists.", rule.Name)
 	}
 	saved, err := u.api.SetNotifyRule(r.Context(), rule)
 	o.Warnings = saved.Warnings

@@ -128,7 +128,7 @@ func (u *UI) sendTest(r request, n *notice) error {
 		case setsStatus:
 			n.Warnings = append(n.Warnings, "The "+result.Target+" was not tested, because a commit status needs a package.")
 		case result.Error != "":
-			n.Errors = append(n.Errors, "Node "+got.Node+" could not send a test to "+result.Target+": "+result.Error)
+			n.Errors = append(n.Errors, "Node "+got.Node+" could not send a test to "+result.Target+": "+cmp.Or(twoLines(result.Parts), result.Error))
 		default:
 			sent = append(sent, result.Target)
 		}

@@ -91,7 +91,7 @@ func (a *attention) addCluster(st api.ClusterStatus) {
 func otherAlarms(st api.ClusterStatus) (lines []string) {
 	nodes := map[string][]string{} // by the text of the alarm
 	for _, alarm := range st.Alarms {
-		if !slices.ContainsFunc(st.Reasons, func(reason string) bool { return strings.HasSuffix(reason, alarm.Text) }) {
+		if isReason := len(st.Reasons) > 0 && api.MakesUnhealthy(alarm.Code); !isReason {
 			nodes[alarm.Text] = append(nodes[alarm.Text], nodeName(st, alarm.Node))
 		}
 	}

@@ -128,7 +128,7 @@ func (g *findingGroup) trimFolder(common string) {
 	if len(g.Found) < 2 {
 		return
 	}
-	folder, _, _ := strings.Cut(g.Found[0], ": ")
+	folder := g.FirstPath
 	for _, line := range g.Found {
 		folder = sharedFolder(folder, line)
 	}
@@ -262,7 +262,7 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 		return o, err
 	}
 	if r.param("shown") != pinChecksum(current.Pin) {
-		return o, badInput("Nothing was changed, because the package's pin has changed since the page was loaded. Review it and try again.")
+		return o, badInputWith("Review it and try again.", "Nothing was changed, because the package's pin has changed since the page was loaded.")
 	}
 	if r.FormValue("pin") == "" {
 		o.Text = "Unpinned the package."

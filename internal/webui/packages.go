@@ -140,14 +140,14 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 	for _, label := range f.Labels {
 		key, value, ok := strings.Cut(label, "=")
 		if _, twice := q.Labels[key]; !ok || key == "" || twice {
-			return f, q, badInput("The label %.80q is not valid. Use KEY=VALUE, such as commit=4f2a91c*, and list each key only once.", label)
+			return f, q, badInputWith("Use KEY=VALUE, such as commit=4f2a91c*, and list each key only once.", "The label %.80q is not valid.", label)
 		}
 		q.Labels[key] = value
 	}
 	if f.Larger != "" {
 		n, err := strconv.ParseUint(f.Larger, 10, 32)
 		if err != nil {
-			return f, q, badInput("The size %.80q is not valid. Enter a whole number of MiB.", f.Larger)
+			return f, q, badInputWith("Enter a whole number of MiB.", "The size %.80q is not valid.", f.Larger)
 		}
 		q.LargerThan = int64(n) << 20
 	}

@@ -71,7 +71,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		entries := append(render.GapEntries(checked.Gaps), render.GapEntry{Gaps: checked.Gaps}) // the last entry is for "Accept all"
 		at := slices.IndexFunc(entries, func(e render.GapEntry) bool { return checksum(e.Gaps) == sum })
 		if at < 0 {
-			return o, badInput("Nothing was accepted, because the gaps have changed since the page was loaded. Review them and try again.")
+			return o, badInputWith("Review them and try again.", "Nothing was accepted, because the gaps have changed since the page was loaded.")
 		}
 		q.Version = check.Version
 		q.AddGaps(entries[at].Gaps)
@@ -102,7 +102,7 @@ func (u *UI) checkNewPattern(r request, product, pattern string) error {
 	}
 	key := catalog.Acceptance{Pattern: pattern}.Key()
 	if slices.ContainsFunc(accepted.Acceptances, func(a catalog.Acceptance) bool { return a.Key() == key }) {
-		return badInput("This pattern is already accepted. To change its reason, withdraw it first.")
+		return badInputWith("To change its reason, withdraw it first.", "This pattern is already accepted.")
 	}
 	return nil
 }

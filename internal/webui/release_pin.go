@@ -57,7 +57,7 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 	case err != nil:
 		return o, err
 	case checked.Behind != "":
-		return o, badInput("Nothing was pinned, because this node's package list may be out of date: %s. Try again.", checked.Behind)
+		return o, badInputWith("Try again.", "Nothing was pinned, because this node's package list may be out of date: %s.", checked.Behind)
 	case len(checked.Pinned)+len(checked.Unpinned) == 0:
 		return o, badInput("Nothing was pinned, because this version has no good package.")
 	case checked.PinnedRelease && u.takenOut(r, checked) == nil: // pinning it again would replace the reason
@@ -72,7 +72,7 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 		return o, err
 	}
 	if i := slices.IndexFunc(packages, isLeftOut); i >= 0 {
-		return o, badInput("The good packages are pinned, but package %s is not, because it has no verdict yet. Pin the version again once it has one.", packages[i].ID)
+		return o, badInputWith("Pin the version again once it has one.", "The good packages are pinned, but package %s is not, because it has no verdict yet.", packages[i].ID)
 	}
 	newlyPinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return p.Pin == "" || !slices.Contains(checked.Unpinned, p.ID) })
 	o.Text = "Pinned the release."
@@ -92,7 +92,7 @@ func (u *UI) unpinRelease(r request) (outcome, error) {
 		return o, err
 	}
 	if checksum(checked.Pinned) != r.param("pins") {
-		return o, badInput("Nothing was unpinned, because the pinned packages have changed since the page was loaded. Review them and try again.")
+		return o, badInputWith("Review them and try again.", "Nothing was unpinned, because the pinned packages have changed since the page was loaded.")
 	}
 	packages, err := u.api.PackagesOfVersion(r.Context(), q.Product, q.Version)
 	if err != nil {

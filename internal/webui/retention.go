@@ -133,6 +133,7 @@ func (u *UI) retention(r request) (*Page, error) {
 			text(d.Product).withLink(packagePath(d.Package)), text(d.Version), text(d.Branch), decision, text(d.Why), text(d.Rule), text(render.Expiry(d)),
 		})
 	}
+	preview.Warnings = pageTexts(preview.Warnings, preview.Advisories)
 	v.RetentionPreview, v.Rows, p.Tables = &preview, rowsOfRules(preview.Rules), []*Table{counts, packages, forecastTable(preview.ByProduct)}
 	return p, nil
 }
@@ -172,7 +173,7 @@ func (u *UI) setRetention(r request) (outcome, error) {
 	form := maps.Clone(r.PostForm)
 	revision := catalog.Revision(form.Get("revision"))
 	if revision == "" || !form.Has("product") || !form.Has("previewed") { // only empty fields remove the rules
-		return o, badInput("This form is out of date, so nothing was changed. Enter the rules again.")
+		return o, badInputWith("Enter the rules again.", "This form is out of date, so nothing was changed.")
 	}
 	previewed := rowsOfRules(*rulesOf(form.Get("previewed")))
 	form.Del("previewed")
@@ -182,7 +183,7 @@ func (u *UI) setRetention(r request) (outcome, error) {
 		return o, err
 	}
 	if !slices.Equal(rowsOfRules(*rules), previewed) {
-		return o, badInput("You changed the rules after their preview, so they are not saved yet. Check the new preview, and then save them.")
+		return o, badInputWith("Check the new preview, and then save them.", "You changed the rules after their preview, so they are not saved yet.")
 	}
 	saved, err := u.api.SetRetention(api.WithRevision(r.Context(), revision), api.RetentionRequest{Rules: rules})
 	if o.Text = "Saved the retention rules."; len(saved.Rules) == 0 {

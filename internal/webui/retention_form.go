@@ -34,7 +34,7 @@ func rowsOfForm(form url.Values) ([]ruleRow, error) {
 	}
 	for _, name := range []string{"branch", "version", "labels", "imported", "last", "days", "used"} {
 		if len(form[name]) != n {
-			return nil, badInput("Some rule fields are missing from the URL. Open the Retention page again.")
+			return nil, badInputWith("Open the Retention page again.", "Some rule fields are missing from the URL.")
 		}
 	}
 	var rows []ruleRow
@@ -106,7 +106,7 @@ func rulesOfRows(rows []ruleRow) (rules []string, err error) {
 	for i := range rows {
 		rules = append(rules, rows[i].rule())
 		if rows[i].Error != "" && err == nil {
-			err = badInput("Rule %d is not valid. Correct it, and preview the rules again.", i+1)
+			err = badInputWith("Correct it, and preview the rules again.", "Rule %d is not valid.", i+1)
 		}
 	}
 	return rules, err
@@ -140,7 +140,7 @@ func (r *ruleRow) rule() string {
 		}
 		field := f.name + "=" + quoted(f.value)
 		if _, err := catalog.ParseRetentionRules(field); err != nil {
-			r.Wrong, r.Error = f.name, fmt.Sprintf("%.20q is not valid. Enter %s, or leave the field empty.", f.value, f.wanted)
+			r.Wrong, r.Error = f.name, fmt.Sprintf("%.20q is not valid.\nEnter %s, or leave the field empty.", f.value, f.wanted)
 			return ""
 		}
 		fields = append(fields, field)
@@ -152,9 +152,9 @@ func (r *ruleRow) rule() string {
 	_, err := catalog.ParseRetentionRules(text)
 	switch limited := r.Last+r.Days+r.Used != ""; {
 	case limited && r.Forever:
-		r.Error = "A rule cannot keep packages forever and have a limit. Clear the checkbox or the numbers."
+		r.Error = "A rule cannot keep packages forever and have a limit.\nClear the checkbox or the numbers."
 	case !limited && !r.Forever:
-		r.Error = "This rule would keep nothing. Enter at least one number, or check Keep forever."
+		r.Error = "This rule would keep nothing.\nEnter at least one number, or check Keep forever."
 	case err != nil:
 		r.Error = sentence(quotedRule().ReplaceAllString(message(err), ""))
 	}

@@ -9,6 +9,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // attemptCookie is the cookie with the state of a login, while the visitor is at the provider.
@@ -82,7 +84,8 @@ func (u *UI) finishLogin(r *http.Request, a attempt) (issued api.ExchangeRespons
 	switch refused := r.FormValue("error"); refused {
 	case "":
 	case "invalid_scope":
-		return issued, nil, fmt.Errorf("the login provider rejected a scope: %s: ask an operator to allow it at the provider or to change `--login-scopes`", r.FormValue("error_description"))
+		return issued, nil, errmsg.New(nil, remedy.Say("ask an operator to allow it at the provider or to change `--login-scopes`"),
+			"the login provider rejected a scope: %s", r.FormValue("error_description"))
 	default:
 		return issued, nil, fmt.Errorf("the login provider rejected the login: %s %s", refused, r.FormValue("error_description"))
 	}

@@ -106,7 +106,7 @@ func (l pagedList[T]) collect(cursor string, limit int, patience time.Duration) 
 func parseOffset(cursor string) (int, error) {
 	offset, err := strconv.ParseUint(cmp.Or(cursor, "0"), 10, 23)
 	if err != nil {
-		return 0, badInput("The offset %.80q is not valid. It must be a number.", cursor)
+		return 0, badInput("The offset %.80q is not a number.", cursor)
 	}
 	return int(offset), nil
 }

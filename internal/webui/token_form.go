@@ -100,7 +100,7 @@ func (u *UI) createToken(r request) (outcome, error) {
 	}
 	t, err := u.api.CreateToken(r.Context(), req)
 	o.notice = createdNotice(t)
-	o.Warnings = slices.Concat(t.Warnings, t.Notes)
+	o.Warnings = pageTexts(slices.Concat(t.Warnings, t.Notes), t.Advisories)
 	if t.Warning != "" {
 		o.Warnings = slices.Insert(o.Warnings, 0, t.Warning)
 	}
@@ -116,7 +116,7 @@ func (r request) tokenLifetime() (int64, error) {
 	}
 	days, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || days < 1 || days > maxDays {
-		return 0, badInput("%.40q is not a valid lifetime. Enter a number of days from 1 to %d, or leave the field empty.", text, maxDays)
+		return 0, badInputWith(fmt.Sprintf("Enter a number of days from 1 to %d, or leave the field empty.", maxDays), "%.40q is not a valid lifetime.", text)
 	}
 	return days * day.Milliseconds(), nil
 }

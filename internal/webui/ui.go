@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -182,7 +183,7 @@ func (r request) list(name string) []string {
 // requireField returns an error if a form lacks a field whose empty value would delete a setting.
 func (r request) requireField(name string) error {
 	if !r.Form.Has(name) {
-		return badForm(http.StatusBadRequest, "The form is missing the %q field.", name)
+		return badForm(http.StatusBadRequest, "", "The form is missing the %q field.", name)
 	}
 	return nil
 }
@@ -264,21 +265,26 @@ func isForVisitor(err error) bool {
 	return status != http.StatusUnauthorized && status != http.StatusInternalServerError
 }
 
-// message returns the text of an error and the page form of its remedy, without the name of the node.
-func message(err error) string {
+// message returns an error as twoLines.
+func message(err error) string { return twoLines(partsOf(err)) }
+
+// partsOf returns the text of an error, without the name of the node, and its remedy.
+func partsOf(err error) api.Advisory {
 	text := err.Error()
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		text = cmp.Or(e.Text, e.Message)
 	}
-	if r := errmsg.RemedyOf(err); !r.IsZero() {
-		return text + "; " + r.Page()
-	}
-	return text
+	return api.Advisory{Text: text, Remedy: errmsg.RemedyOf(err)}
 }
 
 // badInput returns the error about a wrong value in a form.
-func badInput(format string, args ...any) error {
-	return &api.Error{Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
+func badInput(format string, args ...any) error { return badInputWith("", format, args...) }
+
+// badInputWith is badInput with a sentence that says what to do.
+func badInputWith(do, format string, args ...any) error {
+	e := &api.Error{Status: http.StatusBadRequest}
+	e.Reword(fmt.Sprintf(format, args...), remedy.Say("%s", do))
+	return e
 }
 
 // showUnknown responds with 404 even before the login. A debugger would follow a redirect, and cache the login page as its file.

@@ -83,7 +83,7 @@ func TestLocalPath(t *testing.T) {
 func TestProse(t *testing.T) {
 	for message, want := range map[string]string{
 		"run `a <b> --c` & wait":            "run <code>a &lt;b&gt; --c</code> &amp; wait",
-		"link with -Wl,--build-id: invalid": "link with <code>-Wl,--build-id</code>",
+		"link with -Wl,--build-id: invalid": "link with <code>-Wl,--build-id</code>: invalid",
 		"push with --sources, not a--b`":    "push with <code>--sources</code>, not a--b`",
 	} {
 		if got := string(prose(message)); got != want {

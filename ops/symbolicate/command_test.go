@@ -41,7 +41,7 @@ func TestDoubts(t *testing.T) {
 			{Frame: 1, Text: "garbled \x1b[2J"},
 			{Frame: 2, Place: api.Place{Function: "b"}, Guess: "no rule led here"},
 		}}},
-		Modules: []api.StackModule{{Filename: "jni1.so", Why: &api.ModuleReport{Problem: api.NoFileOfName}}},
+		Modules: []api.StackModule{{Filename: "jni1.so", Why: &api.ModuleReport{Problem: api.NoFileOfName, UnknownName: true}}},
 	})
 	for _, want := range []string{"#0   a [guess: may also be other at a.c:3]\n", "#1   garbled ", " [not understood]\n", "#2   b [guess: no rule led here]\n",
 		"frames may be missing: the stack is smashed\n", "note: the log lacks a base\n", "pushed jni1.so under another name"} {

@@ -2,6 +2,7 @@ package symbolicate
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -161,7 +162,7 @@ func writeGaps(w io.Writer, gaps []render.Gap) error {
 		why := g.Reason()
 		switch {
 		case g.Vendor && g.IsWaived():
-			why = "accepted gap: " + strings.TrimSuffix(why, render.AcceptedGap)
+			why = "accepted gap: " + cmp.Or(g.Parts.Text, why)
 		case g.Vendor:
 			why = "system library: " + why
 		default:

@@ -38,6 +38,18 @@ func Say(format string, args ...any) Remedy {
 	return r
 }
 
+// Join combines the parts of one remedy, except for zero values.
+func Join(separator string, parts ...Remedy) (joined Remedy) {
+	for _, part := range parts {
+		if joined.IsZero() {
+			joined = part
+		} else if !part.IsZero() {
+			joined = Say("%s%s%s", joined, separator, part)
+		}
+	}
+	return joined
+}
+
 // With returns the remedy of a table entry.
 func (id ID) With(args ...string) Remedy {
 	return Remedy{Text: fill(table[id].terminal, args), OnPage: fill(table[id].page, args), ID: id}

@@ -29,3 +29,10 @@ func TestSayKeepsPageForms(t *testing.T) {
 		t.Errorf("Say = %#v, want one form for both", plain)
 	}
 }
+
+func TestJoinSkipsZeroValues(t *testing.T) {
+	got := Join("; ", Remedy{}, Say("wait"), Remedy{}, ClearProducts.With())
+	if got.Text != "wait; remove --product and --branch" || got.Page() != "wait; clear the Products and Branches fields" {
+		t.Errorf("Join = %#v, want both forms of two parts", got)
+	}
+}

@@ -23,7 +23,8 @@ var (
 		"check the state of the package that contains the similar file")
 	PinReleases  = define("pin-releases", "pin shipped releases with `symkeep package pin PRODUCT VERSION`", "pin shipped releases on their pages under Releases")
 	ListProducts = define("list-products", "run `symkeep package list` to see the products", "the Releases tab lists the products")
-	AcceptBinary = define("accept-binary", "for a third-party binary, run `symkeep release accept {1} {2}`",
+	ListAccepted = define("list-accepted", "list them with `symkeep release accepted {1}`", "reload the page to see the accepted gaps")
+	AcceptBinary = define("accept-binary", "for a third-party binary, run `symkeep release accept {1}`",
 		"for a third-party binary, accept the gap on the page of its version")
 )
 

@@ -60,7 +60,7 @@ function showResponse({status, response: page, responseURL}) {
   const content = page?.querySelector("main#content");
   if (!content?.querySelector("#crashes")) {
     const reason = content?.querySelector("[role=alert]")?.textContent;
-    throw new Refusal(reason ?? `The server responded with status ${status}. Upload fewer files at once, or run \`symkeep symbolicate\`.`);
+    throw new Refusal(reason ?? `The server responded with status ${status}.\nUpload fewer files at once, or run \`symkeep symbolicate\`.`);
   }
   const address = content.querySelector("[data-address]")?.dataset.address ?? "/ui/crashes";
   showResult(content, page.title);
@@ -100,7 +100,7 @@ async function post(form, files) {
 }
 
 async function analyze() {
-  if (busy) return showFailure(new Refusal("The previous files are still being analyzed. Drop the new ones again afterwards."));
+  if (busy) return showFailure(new Refusal("The previous files are still being analyzed.\nDrop the new ones again afterwards."));
   const form = document.getElementById("crashes");
   form.closest("details")?.setAttribute("open", ""); // below a stack trace, the form with its progress bar is collapsed
   if (!chosenFiles.length) return showFailure(new Refusal("No files are selected, or the directory is empty."));

@@ -34,7 +34,12 @@ function request(method, url, {body, type = "", timeout = 0, onProgress, onSent}
 async function callAPI(method, path, options) {
   const {status, response} = await request(method, "/api/v1" + path, {...options, type: "json"});
   if (status === 200 && response) return response;
-  throw Object.assign(new Refusal(response?.error?.message ?? `The server responded with status ${status}.`), {status});
+  throw Object.assign(new Refusal(response?.error ? twoLines(response.error) : `The server responded with status ${status}.`), {status});
+}
+
+// twoLines returns what happened and, on its own line, what to do.
+function twoLines({message, text = message, remedy}) {
+  return remedy ? `${sentence(text)}\n${sentence(remedy.page ?? remedy.text)}` : text;
 }
 
 // checkLogin throws if a form could not be sent now.
@@ -46,10 +51,14 @@ function loginLink(textContent, target = "") {
   return Object.assign(document.createElement("a"), {href, textContent, target});
 }
 
-// prose returns the nodes for a message, which may start in lower case.
+// sentence converts a text, which may start in lower case.
+function sentence(text) {
+  return text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, ".");
+}
+
+// prose returns the nodes for a message.
 function prose(message) {
-  const sentence = message.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, ".");
-  return sentence.split(/`([^`]+)`/).map((textContent, i) => i % 2 ? Object.assign(document.createElement("code"), {textContent}) : textContent);
+  return sentence(message).split(/`([^`]+)`/).map((textContent, i) => i % 2 ? Object.assign(document.createElement("code"), {textContent}) : textContent);
 }
 
 // showFailure explains an error. consequence is an optional sentence about what has not happened.

@@ -70,12 +70,7 @@ async function send(path, body) {
     bar.removeAttribute("value");
     step.textContent = "Upload finished. Extracting and storing the files…";
   };
-  try {
-    return await callAPI("PUT", "/packages" + path, {body, onProgress, onSent});
-  } catch (error) {
-    error.message = error.message.replace(/^archive ".*?": /, ""); // the visitor chose files, not this script's archive
-    throw error;
-  }
+  return callAPI("PUT", "/packages" + path, {body, onProgress, onSent});
 }
 
 // discard removes a package whose files were refused. If that is not allowed, the package expires instead.
@@ -107,10 +102,10 @@ async function upload(chosen) {
     }
     if (added.files === 0) {
       await discard(id);
-      throw new Refusal("None of the files can be used by a debugger. Choose executables, libraries or debug symbols, such as .pdb, .debug, .sym or .dSYM.");
+      throw new Refusal("None of the files can be used by a debugger.\nChoose executables, libraries or debug symbols, such as .pdb, .debug, .sym or .dSYM.");
     }
     const {lacking} = await call("POST", `/${id}/commit`, {files: added.files});
-    if (lacking?.length) throw new Refusal("The cluster no longer has some of the files. Upload them again.");
+    if (lacking?.length) throw new Refusal("The cluster no longer has some of the files.\nUpload them again.");
   }
   for (;;) {
     const status = await call("GET", `/${id}?wait=5s`);

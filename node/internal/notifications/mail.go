@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -69,11 +70,11 @@ func CheckAddresses(list []string) error {
 		if _, err := mail.ParseAddress(a); err == nil || a == "" {
 			continue
 		}
-		advice := "expected name@example.org or Name <name@example.org>"
+		advice := remedy.Say("write it as name@example.org or Name <name@example.org>")
 		if strings.Contains(a, ";") {
-			advice = "separate recipients with commas, not semicolons"
+			advice = remedy.Say("separate recipients with commas, not semicolons")
 		}
-		bad = append(bad, errmsg.Errorf(catalog.ErrInvalid, "%q is not an email address: %s", a, advice))
+		bad = append(bad, errmsg.New(catalog.ErrInvalid, advice, "%q is not an email address", a))
 	}
 	return errors.Join(bad...)
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -55,7 +56,7 @@ func (s *Service) RemoveNotifyRule(ctx context.Context, r api.RemoveNotifyRuleRe
 	return s.changeNotifyRules(ctx, func(rules []catalog.NotifyRule) ([]catalog.NotifyRule, error) {
 		rest := slices.DeleteFunc(slices.Clone(rules), func(o catalog.NotifyRule) bool { return o.Name == r.Name })
 		if len(rest) == len(rules) {
-			return nil, errmsg.Errorf(catalog.ErrNotFound, "notification rule %.64q: no such rule", r.Name)
+			return nil, errmsg.Errorf(catalog.ErrNotFound, "there is no notification rule %.64q", r.Name)
 		}
 		return rest, nil
 	})
@@ -78,7 +79,7 @@ func (s *Service) changeNotifyRules(ctx context.Context, change func([]catalog.N
 // CompleteRule adds the defaults to a rule. It returns an error if a target is not a valid address or URL.
 func CompleteRule(r *catalog.NotifyRule) error {
 	if len(r.To) == 0 {
-		return errmsg.Errorf(catalog.ErrInvalid, "no target: specify email addresses, author, pusher, webhook URL, github or gitlab")
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("specify email addresses, author, pusher, webhook URL, github or gitlab"), "the rule has no target")
 	}
 	if len(r.On) == 0 {
 		r.On = []catalog.Outcome{catalog.OutcomeFailed, catalog.OutcomeFixed, catalog.OutcomeStuck}
@@ -114,7 +115,8 @@ func CompleteRule(r *catalog.NotifyRule) error {
 	if err := CheckAddresses(r.Addresses()); err != nil || r.Mails() {
 		return err
 	}
-	return errmsg.Errorf(catalog.ErrInvalid, "unknown target in %.80q: specify email addresses, author, pusher, webhook URL, github or gitlab", r.Targets())
+	return errmsg.New(catalog.ErrInvalid, remedy.Say("specify email addresses, author, pusher, webhook URL, github or gitlab"),
+		"unknown target in %.80q", r.Targets())
 }
 
 // checkTarget returns an error if requests cannot be sent to the URL, or if they would send a secret to another host without
@@ -159,7 +161,7 @@ func (s *Service) TestNotify(ctx context.Context, r api.NotifyTestRequest) (api.
 	for _, t := range trials {
 		result := api.NotifyTestResult{Target: t.Target}
 		if t.Err != nil {
-			result.Error = t.Err.Error()
+			result.Error, result.Parts = errmsg.Line(t.Err), api.Advisory{Text: t.Err.Error(), Remedy: errmsg.RemedyOf(t.Err)}
 			audit.TestFailed(ctx, "%s: %s", t.Target, result.Error)
 		}
 		out.Results = append(out.Results, result)

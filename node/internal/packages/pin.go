@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm"
 )
 
@@ -87,17 +88,17 @@ func (s *Service) packagesOfCommit(r api.PinCommitRequest) ([]catalog.Package, e
 		return !p.State.Live() || p.Unpinned || p.IsPullRequest() || !p.IsFromCommit(r.Commit)
 	})
 	if len(found) == 0 {
-		return nil, errmsg.Errorf(catalog.ErrNotFound, "%.80s %.80s has no package from commit %.80q, apart from deleted and unpinned ones and pull requests; "+
-			"`symkeep release check` names the commits that you can add", r.Product, r.Version, r.Commit)
+		return nil, errmsg.New(catalog.ErrNotFound, remedy.Say("`symkeep release check` names the commits that you can add"),
+			"%.80s %.80s has no package from commit %.80q, apart from deleted and unpinned ones and pull requests", r.Product, r.Version, r.Commit)
 	}
 	longest := slices.MaxFunc(found, func(a, b catalog.Package) int { return len(a.Commit()) - len(b.Commit()) })
 	if slices.ContainsFunc(found, func(p catalog.Package) bool { return !p.IsFromCommit(longest.Commit()) }) {
-		return nil, errmsg.Errorf(catalog.ErrInvalid, "%.80q matches several commits of this version; pass more digits", r.Commit)
+		return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("pass more digits"), "%.80q matches several commits of this version", r.Commit)
 	}
 	release, err := s.fsm.Pins(s.fsm.Settings()).Release(longest)
 	if err == nil && !release.IsPinned() {
-		err = errmsg.Errorf(catalog.ErrConflict, "%s %s is not a pinned release, so all its commits count; to pin it, run `symkeep package pin %s`",
-			r.Product, r.Version, render.CommandLine(r.Product, r.Version))
+		err = errmsg.New(catalog.ErrConflict, remedy.Say("to pin it, run `symkeep package pin %s`", render.CommandLine(r.Product, r.Version)),
+			"%s %s is not a pinned release, so all its commits count", r.Product, r.Version)
 	}
 	return found, err
 }

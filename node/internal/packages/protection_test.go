@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/nodetest/partstest"
 	"symkeep/raftfsm"
@@ -112,7 +113,7 @@ func testProtectedLibrary(t *testing.T, level int) {
 		wantRefusal := func(when string, r api.DeleteRequest) {
 			t.Helper()
 			for _, err := range []error{g.API.Delete(ctx, library.id, r), g.API.Purge(ctx, library.id, r)} {
-				if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "symkeep package unpin "+string(library.id)) {
+				if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(errmsg.Line(err), "symkeep package unpin "+string(library.id)) {
 					t.Errorf("removal %s = %v, want a conflict that names the unpin", when, err)
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
@@ -195,8 +196,8 @@ func (a *Alarms) Standing(node catalog.NodeID, code catalog.AlarmCode) (catalog.
 // FailWith stops the node because of an error. The next process raises an alarm with this error, which stands until an
 // operator clears it.
 func (a *Alarms) FailWith(code catalog.AlarmCode, err error) {
-	a.Set(code, err.Error())
-	if werr := durable.WriteFile(a.DataDir, datadir.AlarmFile, []byte(string(code)+" "+standing(err.Error()))); werr != nil {
+	a.Set(code, errmsg.Line(err))
+	if werr := durable.WriteFile(a.DataDir, datadir.AlarmFile, []byte(string(code)+" "+standing(errmsg.Line(err)))); werr != nil {
 		a.Logger.Warn("cannot save the alarm for the next startup", "node", a.Name, "alarm", string(code), "err", werr)
 	}
 	a.Fail(err)

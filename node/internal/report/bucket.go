@@ -23,7 +23,7 @@ func (in *inspection) bucket(l *checklist) string {
 		}
 		l.add(level, "", f.Do, "%s", f.Found)
 	}
-	return fmt.Sprintf("the backup in the bucket is %s", in.status.Bucket.BackupText())
+	return fmt.Sprintf("the last backup is %s", in.status.Bucket.BackupText())
 }
 
 // onlyInBackup reports the files that the nodes have yet to copy from the backup, as after a restore.

@@ -108,7 +108,8 @@ func (l *checklist) add(level, node, do, found string, args ...any) {
 	l.results = append(l.results, api.CheckResult{Check: l.check, Node: node, Level: level, Found: fmt.Sprintf(found, args...), Do: do})
 }
 
-// report runs every check. A check that finds no problem returns one result that describes what it has checked.
+// report runs every check. A check that finds no problem returns one result that describes what it has checked,
+// or none if it could not finish.
 func (in *inspection) report() api.CheckReport {
 	out := api.CheckReport{OK: true, Checks: []api.CheckResult{}}
 	for _, c := range []struct {
@@ -121,7 +122,7 @@ func (in *inspection) report() api.CheckReport {
 		{"releases", in.releases}, {"retention", in.retentionRules},
 	} {
 		l := checklist{check: c.name}
-		if fine := c.run(&l); len(l.results) == 0 {
+		if fine := c.run(&l); len(l.results) == 0 && fine != "" {
 			l.add(api.CheckOK, "", "", "%s", fine)
 		}
 		out.Checks = append(out.Checks, l.results...)
@@ -556,7 +557,7 @@ func (in *inspection) alarms(l *checklist) string {
 	}
 	for _, a := range in.status.Alarms {
 		level, name, do := api.CheckWarning, names[a.Node], "fix the cause, then run `symkeep cluster alarms clear`"
-		if makesUnhealthy(a.Code) || a.Code == catalog.AlarmNotBackingUp || a.Code == catalog.AlarmRestoreIncomplete {
+		if api.MakesUnhealthy(a.Code) || a.Code == catalog.AlarmNotBackingUp || a.Code == catalog.AlarmRestoreIncomplete {
 			level = api.CheckError
 		}
 		switch {

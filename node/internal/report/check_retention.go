@@ -40,7 +40,7 @@ func (in *inspection) retentionRules(l *checklist) string {
 	case len(in.settings.Retention) == 0:
 		return "there are no rules, so every package is kept"
 	case in.retention.timedOut:
-		return "too many packages to check now; see `symkeep retention preview`"
+		return "" // nothing is known
 	}
 	return "no unusual amount is kept from the rules"
 }

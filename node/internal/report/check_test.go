@@ -226,3 +226,14 @@ func TestCheckCutOff(t *testing.T) {
 		}
 	}
 }
+
+func TestUnfinishedRetentionCheckIsLeftOut(t *testing.T) {
+	in := wellInspection()
+	in.settings.Retention = []catalog.RetentionRule{{Days: 30}}
+	for _, in.retention.timedOut = range []bool{false, true} {
+		listed := slices.ContainsFunc(in.report().Checks, func(r api.CheckResult) bool { return r.Check == "retention" })
+		if listed == in.retention.timedOut {
+			t.Errorf("timed out: %v, listed: %v, want a result only if the check has finished", in.retention.timedOut, listed)
+		}
+	}
+}

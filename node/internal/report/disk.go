@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 	"symkeep/raftfsm"
@@ -37,7 +38,7 @@ func (r *Reporter) compareDisk() string {
 
 // RaiseHung raises the alarm of a disk that hangs through another member. This node's own raft may wait for the disk.
 func (r *Reporter) RaiseHung(cause error, limit time.Duration) {
-	cmd, err := raftfsm.Encode(raftfsm.RaiseAlarm{Alarm: NewAlarm(r.self, catalog.AlarmDiskHung, cause.Error())})
+	cmd, err := raftfsm.Encode(raftfsm.RaiseAlarm{Alarm: NewAlarm(r.self, catalog.AlarmDiskHung, errmsg.Line(cause))})
 	if err != nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/membership"
 )
 
@@ -57,7 +58,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 		add("the leader %s is not in the member table", st.Leader)
 	}
 	if err := r.cfg.Founding.Incomplete(); err != nil {
-		add("%v", err)
+		add("%s", errmsg.Line(err))
 	}
 	store := storageOf(st.Nodes, st.Replicas)
 	if text := store.shortage(); text != "" && st.Leader != "" {
@@ -78,7 +79,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 		add("%d of %d blobs have no replica on a running node: `symkeep package list --lost` lists the affected packages", st.Lost, st.Blobs)
 	}
 	if b := st.Bucket; b != nil && b.OnlyCopies > 0 && len(b.Problems) > 0 {
-		add("%d blobs are stored only in the bucket, which has a problem: see `symkeep bucket status`", b.OnlyCopies)
+		add("%d blobs are stored only in the backup location, which has a problem: see `symkeep bucket status`", b.OnlyCopies)
 	}
 	if behind := r.behindLayout(); st.Moving > 0 && len(behind) > 0 {
 		add("replicas are being moved: layout %d is not complete yet on %s", st.Layout, strings.Join(behind, ", "))
@@ -87,7 +88,7 @@ func (r *Reporter) computeHealth(st *api.ClusterStatus, roles map[catalog.NodeID
 		add("repair is paused, but replicas are missing: run `symkeep cluster repl resume`")
 	}
 	for _, a := range st.Alarms {
-		if makesUnhealthy(a.Code) {
+		if api.MakesUnhealthy(a.Code) {
 			add("alarm %s on %s: %s", a.Code, r.members.NameOf(a.Node), a.Text)
 		}
 	}
@@ -154,15 +155,4 @@ func fullness(d api.DiskStatus) string {
 		text += fmt.Sprintf(", and %.0f%% is reserved for uploads in progress", 100*promised)
 	}
 	return text
-}
-
-// makesUnhealthy reports whether the cluster is unhealthy while an alarm with this code stands. The other alarms are about
-// damage that was already repaired, or about delays. A full disk makes the cluster unhealthy through its level, not through
-// its alarm.
-func makesUnhealthy(code catalog.AlarmCode) bool {
-	switch code {
-	case catalog.AlarmDiverged, catalog.AlarmSuspectDisk, catalog.AlarmDiskHung, catalog.AlarmSnapshotLoop, catalog.AlarmStuck, catalog.AlarmNodeUnreachable:
-		return true
-	}
-	return false
 }

@@ -20,7 +20,7 @@ func (r *Reporter) replStatus() api.ReplStatus {
 	out := api.ReplStatus{Node: r.self, Name: r.cfg.Name, Errors: map[string]string{}}
 	st, err := r.cfg.Replicator.Status()
 	if err != nil {
-		out.Err = err.Error()
+		out.Err = errmsg.Line(err)
 		return out
 	}
 	out.Paused, out.Rate, out.PulledBytes = st.Paused, st.Rate, st.PulledBytes
@@ -109,7 +109,7 @@ func (r *Reporter) startScrubs(ctx context.Context, told []catalog.Member) (map[
 		return struct{}{}, r.cfg.Peers.Scrub(ctx, r.members.AddrOf(m))
 	}) {
 		if a.Err != nil {
-			unasked[a.Member.Name] = a.Err.Error()
+			unasked[a.Member.Name] = errmsg.Line(a.Err)
 			errs = append(errs, errmsg.Errorf(catalog.ErrUnavailable, "cannot start the scrub on node %s: %v", a.Member.Name, a.Err))
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/leader"
@@ -32,7 +34,7 @@ func (r *Reporter) PeerStatus(context.Context) (peerapi.Status, error) {
 	_, hash := r.fsm.Hash()
 	st.FSMHash, st.Contents = hash.String(), r.cfg.Rows.Digests()
 	if err := r.cfg.Fitness.Unfit(); err != nil {
-		st.Unfit = err.Error()
+		st.Unfit = errmsg.Line(err)
 	}
 	if c := r.leader.Raft(); c != nil {
 		_, leaderID := c.LeaderWithID()
@@ -64,7 +66,7 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 	st := api.ClusterStatus{ClusterID: r.cfg.ClusterID(), AnsweredBy: r.self, Nodes: []api.NodeStatus{}, Alarms: []catalog.Alarm{}}
 	c := r.leader.Raft()
 	if c == nil {
-		st.Reasons = []string{r.noClusterError().Error()}
+		st.Reasons = []string{errmsg.Line(r.noClusterError())}
 		return st, nil
 	}
 	behind := r.catchUp(ctx, c)
@@ -107,10 +109,10 @@ func (r *Reporter) ClusterStatus(ctx context.Context) (api.ClusterStatus, error)
 		st.Reasons = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, gets no heartbeats from the leader %s", r.cfg.Name, answers[i].Name))
 	}
 	if err := r.cfg.Membership.Refused(); err != nil {
-		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %v", r.cfg.Name, err)), false
+		st.Reasons, st.Healthy = slices.Insert(st.Reasons, 0, fmt.Sprintf("node %s, which sent this status, is excluded from the cluster: %s", r.cfg.Name, errmsg.Line(err))), false
 	}
 	if behind != nil {
-		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %v", r.cfg.Name, behind)), false
+		st.Reasons, st.Healthy = append(st.Reasons, fmt.Sprintf("node %s, which sent this status, may be out of date: %s", r.cfg.Name, errmsg.Line(behind))), false
 	}
 	if text := differentRows(answers); text != "" {
 		r.cfg.Logger.Error("catalogs differ", "err", text)
@@ -271,7 +273,7 @@ func mergeAlarms(standing []catalog.Alarm, said []peerapi.Status) []catalog.Alar
 func (r *Reporter) Ready(ctx context.Context, p health.Purpose) []health.Check {
 	checks := []health.Check{{Name: "stopping", Err: r.cfg.Fitness.Stopping()}}
 	if r.cfg.Membership.Leaving() { // its catalog is no longer updated
-		return append(checks, health.Check{Name: "member", Err: errors.New("this node left its cluster: stop it")})
+		return append(checks, health.Check{Name: "member", Err: errmsg.New(nil, remedy.Say("stop it"), "this node left its cluster")})
 	}
 	c := r.leader.Raft()
 	if c == nil {

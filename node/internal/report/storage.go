@@ -2,7 +2,6 @@ package report
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +9,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/node/internal/cluster/members"
 )
@@ -100,7 +101,7 @@ func (r *Reporter) storageError(ctx context.Context) error {
 		}
 	}
 	if text := s.shortage(); text != "" {
-		return errors.New(text + ": " + storageAdvice)
+		return errmsg.New(nil, remedy.Say(storageAdvice), "%s", text)
 	}
 	return nil
 }

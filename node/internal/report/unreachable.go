@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/livepeers"
 )
 
@@ -77,5 +79,6 @@ func (r *Reporter) isolationError() error {
 	if !exists {
 		return nil
 	}
-	return fmt.Errorf("this node cannot reach the peer ports of a majority of the voters, but %s can: check the firewall and the network", other.Name)
+	return errmsg.New(nil, remedy.Say("check the firewall and the network"),
+		"this node cannot reach the peer ports of a majority of the voters, but %s can", other.Name)
 }

@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/raftfsm/view"
 )
@@ -90,18 +90,21 @@ func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 		}
 		files.Close()
 	}
-	choose := ": " + render.AdviceNameProgram.Text(api.UnnamedProgram)
+	choose := func(why string) {
+		m.parts = api.Advisory{Text: unnamed + why, Remedy: remedy.NameProgram.With(api.UnnamedProgram)}
+		m.Problem = m.parts.Line()
+	}
 	switch {
 	case j.crash.Product+j.crash.Version == "":
 		m.Problem = unnamed + "no product or version was specified"
 	case !whole:
-		m.Problem = unnamed + "the selected version contains too many files to search" + choose
+		choose("the selected version contains too many files to search")
 	case len(fit) == 0 && len(atZero) > 0:
-		m.Problem = unnamed + atZero[0] + " contains them only if it runs at address 0, as firmware may" + choose
+		choose(atZero[0] + " contains them only if it runs at address 0, as firmware may")
 	case len(fit) == 0:
 		m.Problem = unnamed + "no executable in the selected version contains these addresses"
 	case len(fit) > 1:
-		m.Problem = unnamed + "several executables contain these addresses, such as " + fit[0] + " and " + fit[1] + choose
+		choose("several executables contain these addresses, such as " + fit[0] + " and " + fit[1])
 	default:
 		m.Name = fit[0]
 	}

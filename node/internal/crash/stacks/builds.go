@@ -11,7 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
@@ -77,7 +77,7 @@ func (j *job) identify(ctx context.Context, index int) error {
 	names, err := j.fileNames(name)
 	if program, _, isTitle := strings.Cut(m.Name, " "); isTitle && len(names) == 0 && err == nil {
 		names, err = j.fileNames(program) // a process may replace its name by a title, which mostly begins with the name
-		m.guess = fmt.Sprintf("the module was assumed to be %s; %s", program, render.AdviceConfirmProgram.Text())
+		m.guess = api.Advisory{Text: "the module was assumed to be " + program, Remedy: remedy.ConfirmProgram.With()}
 	}
 	if err != nil {
 		return err
@@ -122,11 +122,13 @@ func (j *job) identify(ctx context.Context, index int) error {
 	}
 	why := whyNoBuild(j.crash, len(packages), len(fit), len(listed))
 	switch {
-	case why != api.NoFileOfName:
-	case render.LacksBuildID(m.Problem): // another name or version would not help
+	case len(packages) > maxPackages || len(listed) > 0:
+	case catalog.SaysNoBuildID(m.Problem): // another name or version would not help
 		return nil
 	case j.mayLackID(m):
-		why = "apart from files without a build ID, " + why
+		m.unknownName, why = true, "apart from files without a build ID, "+why
+	default:
+		m.unknownName = true
 	}
 	m.Problem = cmp.Or(m.Problem, problemNoID) + ", and " + why
 	return nil

@@ -181,7 +181,7 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 		f.Guess = guessUnloaded
 	}
 	if m.files != nil {
-		f.Guess = cmp.Or(f.Guess, m.guess)
+		f.Guess = cmp.Or(f.Guess, m.guess.Line())
 	}
 	if c.Token != 0 {
 		return j.managedFrame(ctx, m, f)

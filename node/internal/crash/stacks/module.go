@@ -15,7 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
@@ -32,11 +32,14 @@ type module struct {
 	unavailable bool   // Problem says why
 	pending     bool   // it is unavailable because the time was over
 	builds      []api.ModuleBuild
-	arch        string // of its build, if it has no id
-	guess       string // why its files may belong to another module
+	arch        string       // of its build, if it has no id
+	guess       api.Advisory // why its files may belong to another module
 	managed     managedModule
 	variants    []Module // other debug files with its ID: see variants.go
 	byVersion   bool     // the version of the crash has selected its debug file
+
+	parts       api.Advisory // of Problem, if it has a remedy
+	unknownName bool         // as in api.ModuleReport
 
 	selected     catalog.PackageID // has its build, if the product and version of the crash have selected it
 	isSystemFile bool              // in that package
@@ -121,7 +124,7 @@ func (j *job) openFiles(ctx context.Context, index int) error {
 	m.files, m.Keys, m.Problem = files, files.Keys(), files.Problem()
 	if r, ok := files.(rebaser); ok {
 		guess := r.SetLoadAddress(uint64(m.Base))
-		m.guess = cmp.Or(m.guess, guess)
+		m.guess.Text = cmp.Or(m.guess.Text, guess)
 	}
 	return nil
 }
@@ -179,6 +182,7 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 	}
 	for n, i := range lacking {
 		why := &report.Modules[n]
+		why.Parts, why.UnknownName = j.modules[i].parts, j.modules[i].unknownName
 		if why.Complete && why.Problem == "" {
 			switch m := j.modules[i]; {
 			case !all[i].LoadedSymbols:
@@ -198,13 +202,14 @@ func (j *job) describeModules(ctx context.Context) (all []api.StackModule, behin
 }
 
 // askForSystem does not show whether the product system has a file.
-var askForSystem = "your token cannot read the system product, so ask an operator for " + render.AdviceAskForSystem.Text()
+var askForSystem = remedy.Say("your token cannot read the system product, so %s", remedy.AskForSystem.With())
 
 // blameLimit corrects the report on a library of the system, which somebody may have pushed for other readers.
 func blameLimit(why *api.ModuleReport) {
 	for i := range why.Keys {
 		if k := &why.Keys[i]; k.Answer == api.AnswerNeverSeen {
-			k.Limited, k.Remedy, k.Next = true, askForSystem, askForSystem
+			k.Limited, k.Remedy = true, askForSystem.Text
+			k.Advise(askForSystem)
 		}
 	}
 }

@@ -141,8 +141,13 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		return api.Stacks{}, err
 	}
 	setCertain(&out)
-	if doubtsApplication(&out) {
-		out.Notes = slices.Concat(out.Notes, j.adviseOnRules(access.ScopeOf(ctx)))
+	if note := j.adviseOnRules(access.ScopeOf(ctx)); note.Text != "" && doubtsApplication(&out) {
+		out.Notes = append(slices.Clone(out.Notes), out.Advisories.Add(note.Text, note.Remedy))
+	}
+	for _, m := range j.modules {
+		if m.files != nil {
+			out.Advisories.Add(m.guess.Text, m.guess.Remedy)
+		}
 	}
 	if i := crash.Info.Thread; i != nil {
 		out.Crashing = &api.CrashingThread{Index: *i, Stack: threads[*i]}

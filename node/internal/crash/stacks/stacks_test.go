@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/sys/admission"
@@ -277,7 +278,7 @@ func chain(pc api.Hex, callers ...uint64) api.CrashThread {
 func TestDump(t *testing.T) {
 	c := cluster{modules: map[string]*module{
 		"app": {function: "main"}, "split": {function: "work", noImage: true}, "unused": {function: "idle"},
-		"broken": {problem: "it cannot be indexed"}, "far": {err: fmt.Errorf("no leader: %w", catalog.ErrUnavailable)},
+		"broken": {problem: "it cannot be indexed"}, "far": {err: errmsg.Errorf(catalog.ErrUnavailable, "no leader")},
 	}}
 	crash := crashWith("app", "split", "lib", "broken", "far", "unused")
 	crash.Threads, crash.Info.Thread = []api.CrashThread{{}, chain(0x100110, 0x200120, 0x300130, 0x400140, 0x500150)}, new(1)

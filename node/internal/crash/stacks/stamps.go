@@ -51,7 +51,7 @@ func (j *job) identifyByStamp(ctx context.Context, m *module, names []string, se
 	case proven && len(fit) > 1:
 		why = fmt.Sprintf("%d of its builds have that timestamp", len(fit))
 	case len(names) == 0:
-		why = api.NoFileOfName
+		m.unknownName, why = true, api.NoFileOfName
 	case !whole:
 		why = "it has too many builds to search without a version"
 	case len(fit) > 0:

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
 	findings "symkeep/internal/validate"
@@ -162,16 +163,19 @@ func (j *job) describeUnserved(ctx context.Context, out *api.StackModule, pushed
 		return nil
 	}
 	version := strings.TrimSpace(pushed.Package.Product + " " + pushed.Package.Version)
-	problem := fmt.Sprintf("%s, so %s in %s cannot be matched to it", render.NoBuildID, pushed.File.Path, version)
+	problem := fmt.Sprintf("%s, so %s in %s cannot be matched to it", catalog.NoBuildID, pushed.File.Path, version)
+	why := &api.ModuleReport{Module: out.Filename, Problem: problem, Vendor: exemption != catalog.NotExempt}
 	switch exemption {
 	case catalog.NotExempt:
-		problem += ": link it with a build ID or, for a third-party binary, run `" +
-			render.AcceptCommand(pushed.Package.Product, symid.BaseName(pushed.File.Path)) + "`"
+		accept := remedy.AcceptBinary.With(render.AcceptArguments(pushed.Package.Product, symid.BaseName(pushed.File.Path)))
+		why.Parts = api.Advisory{Text: problem, Remedy: remedy.Say("link it with a build ID or, %s", accept)}
+		why.Problem = why.Parts.Line()
 	case catalog.ExemptWaiver:
-		problem += render.AcceptedGap
+		why.Parts.Text, why.Waived = problem, true
+		why.Problem += "; the product has accepted this gap"
 	default:
 	}
-	out.Why = &api.ModuleReport{Module: out.Filename, Problem: problem, Vendor: exemption != catalog.NotExempt}
+	out.Why = why
 	out.Builds = nil // they belong to other versions
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/crash/unwind"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
 	"symkeep/internal/symfile/cfi"
@@ -79,7 +80,7 @@ func doubtsApplication(out *api.Stacks) bool {
 
 // adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them. If the application's own
 // modules lack rules too, the note names them first, because they are the more likely cause of its guessed frames.
-func (j *job) adviseOnRules(scope catalog.Scope) []string {
+func (j *job) adviseOnRules(scope catalog.Scope) api.Advisory {
 	const maxNames = 4
 	var own, names []string
 	for _, m := range j.modules {
@@ -92,30 +93,35 @@ func (j *job) adviseOnRules(scope catalog.Scope) []string {
 		}
 	}
 	if names == nil {
-		return nil
+		return api.Advisory{}
 	}
 	missing := "some callers were guessed because unwind info is missing for " + strings.Join(names, ", ")
+	var first remedy.Remedy
 	if own != nil {
-		missing = fmt.Sprintf("some callers were guessed because unwind info is missing for %[1]s, and for %[2]s: push the build of %[1]s first. "+
-			"If guesses remain, get the files of %[2]s", render.FirstNames(own), strings.Join(names, ", "))
+		missing = fmt.Sprintf("some callers were guessed because unwind info is missing for %s, and for %s", render.FirstNames(own), strings.Join(names, ", "))
+		first = remedy.Say("push the build of %s first. If guesses remain, get the files of %s", render.FirstNames(own), strings.Join(names, ", "))
 	}
-	if os := j.crash.System.OS; os == "Mac OS X" || os == "iOS" {
-		return []string{missing + ": Apple keeps its system libraries in the dyld shared cache rather than in files. " +
-			"For their frames, use the system's own crash report (.ips)"}
+	return api.Advisory{Text: missing, Remedy: remedy.Join(": ", first, adviceOnSystemFiles(j.crash.System.OS, scope))}
+}
+
+// adviceOnSystemFiles says how to get the unwind info of an operating system's libraries.
+func adviceOnSystemFiles(os string, scope catalog.Scope) remedy.Remedy {
+	if os == "Mac OS X" || os == "iOS" {
+		return remedy.Say("Apple keeps its system libraries in the dyld shared cache rather than in files. " +
+			"For their frames, use the system's own crash report (.ips)")
 	}
-	advice := "push these files once from the machine that crashed, with `symkeep push --product system --version SYSTEM FILE...`, " +
-		"where SYSTEM is any name for that system, such as debian-12"
-	if j.crash.System.OS == "Linux" {
-		advice += " (`ldd` on your program prints the paths). For a container, push its image with the build instead"
+	advice := remedy.Say("push these files once from the machine that crashed, with `symkeep push --product system --version SYSTEM FILE...`, " +
+		"where SYSTEM is any name for that system, such as debian-12")
+	if os == "Linux" {
+		advice = remedy.Say("%s (`ldd` on your program prints the paths). For a container, push its image with the build instead", advice)
 	}
-	if strings.HasPrefix(j.crash.System.OS, "Windows") {
-		advice = "an operator can " + render.AdviceAddMicrosoft.Text()
+	if strings.HasPrefix(os, "Windows") {
+		advice = remedy.Say("an operator can %s", remedy.AddMicrosoft.With())
 	}
 	if scope.LacksSystem() {
-		advice = askForSystem + ". If that does not help, " + advice
+		advice = remedy.Say("%s. If that does not help, %s", askForSystem, advice)
 	}
-	return []string{fmt.Sprintf("%s: %s. Alternatively, run `symkeep symbolicate` on the machine that crashed, or pass a copy of its "+
-		"files with `--sysroot DIR`", missing, advice)}
+	return remedy.Say("%s. Alternatively, run `symkeep symbolicate` on the machine that crashed, or pass a copy of its files with `--sysroot DIR`", advice)
 }
 
 // storedCode has the files of the cluster, with the context of one walk.

@@ -54,13 +54,13 @@ func (j *job) openVariants(ctx context.Context, m *module) (Module, error) {
 // openOthers opens the debug files with which the frames of a module are compared. If it cannot, all these frames are guesses.
 func (j *job) openOthers(ctx context.Context, m *module, others []catalog.Candidate) {
 	if len(others) > maxVariants {
-		m.guess = cmp.Or(m.guess, guessNotCompared)
+		m.guess.Text = cmp.Or(m.guess.Text, guessNotCompared)
 		return
 	}
 	for _, c := range others {
 		other, err := j.OpenVariant(ctx, m.Keys, c)
 		if err != nil {
-			m.guess = cmp.Or(m.guess, guessNotCompared)
+			m.guess.Text = cmp.Or(m.guess.Text, guessNotCompared)
 			return
 		}
 		m.variants = append(m.variants, other)

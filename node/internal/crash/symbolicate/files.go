@@ -93,7 +93,7 @@ func (s *Service) OpenByID(ctx context.Context, name string, id symid.DebugID) (
 func (q search) run(ctx context.Context) (*Module, error) {
 	q.found = map[api.KeyRole]bool{}
 	if q.doubt = q.keys.addByDebugID(ctx, q.s.cfg.Locator); errors.Is(q.doubt, errAmbiguous) {
-		q.problem = q.doubt.Error()
+		q.problem = errmsg.Line(q.doubt)
 		return q.Module, nil
 	}
 	q.addFiles(ctx)
@@ -103,7 +103,7 @@ func (q search) run(ctx context.Context) (*Module, error) {
 		q.Close()
 		return nil, unavailable(q.doubt)
 	default: // only unwind rules may be missing, and every frame says how it was found
-		q.problem = cmp.Or(q.problem, q.doubt.Error())
+		q.problem = cmp.Or(q.problem, errmsg.Line(q.doubt))
 	}
 	if q.problem == "" && q.HasLines() && q.parts[0].index.Info().LacksSplit { // an image beside the debug file needs no dwp file
 		q.problem = fmt.Sprintf("the inlining info for %s is in .dwo files, so a frame may show a line number from an inlined function: "+
@@ -228,7 +228,7 @@ func (q *search) add(ctx context.Context, role api.KeyRole, f file, err error) {
 		q.addPart(p)
 		q.problem = cmp.Or(q.problem, p.problem())
 	case isRefusal(err):
-		q.problem = cmp.Or(q.problem, fmt.Sprintf("%s cannot be indexed: %v", f.name(), err))
+		q.problem = cmp.Or(q.problem, f.name()+" cannot be indexed: "+errmsg.Line(err))
 	default:
 		q.doubt = cmp.Or(q.doubt, fmt.Errorf("%s: %w", f.name(), err))
 	}

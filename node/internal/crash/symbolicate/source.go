@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
@@ -30,7 +31,7 @@ func (m *Module) Source(ctx context.Context, path string) ([]byte, error) {
 		return nil, errmsg.Errorf(catalog.ErrNotFound, "source file %.200q: a token with permission to read source files is required", path)
 	}
 	if errors.Is(err, catalog.ErrNotFound) {
-		return nil, errmsg.Errorf(catalog.ErrNotFound, "source file %.200q is not in any package that contains this module: push with --sources", path)
+		return nil, errmsg.New(catalog.ErrNotFound, remedy.Say("push with --sources"), "source file %.200q is not in any package that contains this module", path)
 	}
 	if err != nil {
 		return nil, unavailable(err)

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
@@ -44,7 +45,7 @@ func (p *Plan) Commit(ctx context.Context, c cluster.Client, cmd raftfsm.Command
 		}
 		if pending {
 			if !sleep.For(ctx, verdictPoll) {
-				return errmsg.Errorf(catalog.ErrUnavailable, "a pinned push is being validated, and may need the package; try again after its verdict")
+				return errmsg.New(catalog.ErrUnavailable, remedy.Say("try again after its verdict"), "a pinned push is being validated, and may need the package")
 			}
 			continue
 		}

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm"
 )
 
@@ -122,7 +123,7 @@ func withPaths(q api.AcceptRequest, list []catalog.Acceptance) ([]catalog.Accept
 			continue
 		}
 		if len(paths[a]) == 0 {
-			return nil, errmsg.Errorf(catalog.ErrInvalid, "the gap of %.80q has no paths: send the gaps as the release check returns them", a.Pattern)
+			return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("send the gaps as the release check returns them"), "the gap of %.80q has no paths", a.Pattern)
 		}
 		for _, file := range paths[a] {
 			a.Path = path.Clean(file)
@@ -153,7 +154,7 @@ func requestedAcceptances(q api.AcceptRequest) (list []catalog.Acceptance, err e
 		}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("nothing to accept: specify patterns or gaps")
+		return nil, errmsg.New(nil, remedy.Say("specify patterns or gaps"), "there is nothing to accept")
 	}
 	return uniqueAcceptances(list), checkPatterns("accept", q.Patterns)
 }
@@ -171,8 +172,8 @@ func checkAcceptanceLimits(all []catalog.Acceptance) error {
 	all = uniqueAcceptances(all)
 	patterns := len(slices.DeleteFunc(all, func(a catalog.Acceptance) bool { return a.Kind != "" }))
 	if len(all) > catalog.MaxAcceptances || patterns > api.MaxIgnored {
-		return errmsg.Errorf(catalog.ErrConflict, "the product would have %d accepted gaps, including %d patterns, but the limits are %d "+
-			"and %d: withdraw some, and accept whole directories instead",
+		return errmsg.New(catalog.ErrConflict, remedy.Say("withdraw some, and accept whole directories instead"),
+			"the product would have %d accepted gaps, including %d patterns, but the limits are %d and %d",
 			len(all), patterns, catalog.MaxAcceptances, api.MaxIgnored)
 	}
 	return nil
@@ -197,7 +198,7 @@ func (s *Service) WithdrawAcceptances(ctx context.Context, q api.WithdrawRequest
 		}
 	}
 	notFound := func(what, name string) (api.Acceptances, error) {
-		return api.Acceptances{}, errmsg.Errorf(catalog.ErrNotFound, "no accepted gap matches the %s %.80q; list them with `symkeep release accepted %s`", what, name, render.CommandLine(q.Product))
+		return api.Acceptances{}, errmsg.New(catalog.ErrNotFound, remedy.ListAccepted.With(render.CommandLine(q.Product)), "no accepted gap matches the %s %.80q", what, name)
 	}
 	if len(list) == 0 && (q.Version != "" || len(q.Patterns) == 0) {
 		return notFound("version", q.Version)

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/numbering"
 	"symkeep/raftfsm/view"
@@ -97,7 +98,7 @@ func checkRequest(q api.ReleaseRequest) error {
 	case q.Product == "" || q.Version == "":
 		return errors.New("both a product and a version are required")
 	case catalog.VersionKey(q.Product, q.Previous) == catalog.VersionKey(q.Product, q.Version):
-		return fmt.Errorf("cannot compare version %.80q with itself: specify a different previous version, or %s", q.Version, api.NoPrevious)
+		return errmsg.New(nil, remedy.Say("specify a different previous version, or %s", api.NoPrevious), "cannot compare version %.80q with itself", q.Version)
 	}
 	parts := 0
 	for _, f := range q.Shipped {
@@ -154,7 +155,7 @@ func (s *Service) check(ctx context.Context, selected *selection, q api.ReleaseR
 func (s *Service) fillReport(ctx context.Context, selected *selection, q api.ReleaseRequest, l *gapHistory, out *report) error {
 	switch err := s.findGaps(ctx, selected, q, l, out); {
 	case errors.Is(err, errTooLarge):
-		out.addGap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: "Give each build its own version when you push it."}, "")
+		out.addGap(gap{kind: api.GapUnchecked, text: fmt.Sprintf("The %v.", err), next: remedy.Say("Give each build its own version when you push it.")}, "")
 	case err != nil:
 		return err
 	}
@@ -206,13 +207,13 @@ func (s *Service) findGaps(ctx context.Context, selected *selection, q api.Relea
 	return c.err
 }
 
-func adviceOnEmptyVersion(notes []api.ReleaseGap) string {
+func adviceOnEmptyVersion(notes []api.ReleaseGap) remedy.Remedy {
 	for _, note := range notes {
 		if note.Kind == api.GapDeleted {
 			return adviceOnDeleted(note.Package)
 		}
 	}
-	return "Push the build."
+	return remedy.Say("Push the build.")
 }
 
 func (c *checker) ignoreByLabels() {
@@ -260,11 +261,11 @@ func (c *checker) checkPackages() {
 		switch {
 		case f.State == catalog.StateExpired:
 			g.awaited = true
-			g.text, g.next = "A push was interrupted.", "Rerun the job, or "+render.AdviceIgnore.Text(string(f.ID))+"."+adviceToDiscard(f.ID)
+			g.text, g.next = "A push was interrupted.", remedy.Say("Rerun the job, or %s. %s", remedy.Ignore.With(string(f.ID)), adviceToDiscard(f.ID))
 		case f.State == catalog.StateStuck:
-			g.text, g.next = "No node could validate the push.", render.AdviceRetry.Text(string(f.ID))+"."
+			g.text, g.next = "No node could validate the push.", remedy.Say("%s.", remedy.Retry.With(string(f.ID)))
 		case c.canRetry(f.content):
-			g.text, g.next = "The push failed without debug files that were pushed later.", render.AdviceRetry.Text(string(f.ID))+"."
+			g.text, g.next = "The push failed without debug files that were pushed later.", remedy.Say("%s.", remedy.Retry.With(string(f.ID)))
 		case f.hasOtherBuild:
 			g.text, g.next = "The push failed with "+f.firstError()+"."+otherBuildText, c.adviceOnOtherBuild(f.ID)
 		case f.firstErr != "":
@@ -280,35 +281,34 @@ func (c *checker) checkPackages() {
 		first, lost, err := c.fsm.Lost(p.ID)
 		c.err = cmp.Or(c.err, err)
 		if lost > 0 {
-			c.addPackageGap(gap{kind: api.GapLost, pkg: p.ID, text: "Some files in the package are no longer stored on any node, such as " + first + ".", next: "Push the build again."}, p.programs())
+			c.addPackageGap(gap{kind: api.GapLost, pkg: p.ID, text: "Some files in the package are no longer stored on any node, such as " + first + ".", next: remedy.Say("Push the build again.")}, p.programs())
 		}
 	}
 	for _, p := range c.running {
 		if len(p.parts) > 0 && !slices.ContainsFunc(p.parts, func(f part) bool { return !stored[f.digest] }) {
 			continue // another push has brought the same files
 		}
-		next := "Wait for it to finish. If its job has already ended, rerun the job or " + render.AdviceIgnore.Text(string(p.ID)) + "."
+		next := remedy.Say("Wait for it to finish. If its job has already ended, rerun the job or %s.", remedy.Ignore.With(string(p.ID)))
 		if p.State == catalog.StateOpen {
-			next += adviceToDiscard(p.ID)
+			next = remedy.Join(" ", next, adviceToDiscard(p.ID))
 		}
 		c.addPackageGap(gap{kind: api.GapUnfinished, awaited: true, pkg: p.ID, text: "A push has no verdict yet.", next: next}, p.programs())
 	}
 }
 
-func adviceToDiscard(id catalog.PackageID) string {
-	return " If the push is not needed, " + render.AdviceDiscard.Text(string(id)) + "."
+func adviceToDiscard(id catalog.PackageID) remedy.Remedy {
+	return remedy.Say("If the push is not needed, %s.", remedy.Discard.With(string(id)))
 }
 
 // adviceOnFailure explains how to fix or delete a failed package.
-func (c *checker) adviceOnFailure(p catalog.Package) string {
+func (c *checker) adviceOnFailure(p catalog.Package) remedy.Remedy {
 	id := string(p.ID)
-	advice := render.AdviceSeeErrors.Text(id) + ", fix them, and push all its files again. If you do not need these files, "
-	if !c.isPinned(p.ID) {
-		return advice + render.AdviceDelete.Text(id) + "."
+	removal := remedy.Delete.With(id)
+	if c.isPinned(p.ID) {
+		removal = remedy.Say("%s. Unpinning by ID leaves the rest of the release pinned. If you have given up the whole version, %s instead",
+			remedy.UnpinAndDelete.With(id), remedy.UnpinRelease.With(render.CommandLine(p.Product, p.Version)))
 	}
-	advice += render.AdviceUnpinDelete.Text(id, id) + "."
-	return advice + " Unpinning by ID leaves the rest of the release pinned. If you have given up " +
-		render.AdviceUnpinRelease.Text(render.CommandLine(p.Product, p.Version)) + " instead."
+	return remedy.Say("%s, fix them, and push all its files again. If you do not need these files, %s.", remedy.SeeErrors.With(id), removal)
 }
 
 // isPinned reads the row of a package again, because cached contents may have an old pin.
@@ -397,11 +397,11 @@ func (c *checker) checkHidden(g *program) {
 	if !isOtherBuild || c.isReplacedByPublished(p, other) {
 		return
 	}
-	x := gap{kind: api.GapSameID, platform: g.platform, formerSystem: g.formerSystem, folder: path.Dir(p.path), next: "Relink with a new timestamp or build ID and push again."}
+	x := gap{kind: api.GapSameID, platform: g.platform, formerSystem: g.formerSystem, folder: path.Dir(p.path), next: remedy.Say("Relink with a new timestamp or build ID and push again.")}
 	origin := "another product"
 	if !c.readable.Excludes(other.from.Product) {
 		origin, x.pkg = other.from.Product+" "+other.from.Version, other.from.ID
-		x.next += fmt.Sprintf(" If you do not need the other build, delete package %s.", other.from.ID)
+		x.next = remedy.Say("%s If you do not need the other build, delete package %s.", x.next, other.from.ID)
 	}
 	x.text = "Debuggers are served a different binary with the same ID, from " + origin + "."
 	c.addGap(x, p.name)
@@ -423,23 +423,23 @@ func (c *checker) reportMissingLines(g *program) {
 		c.addNote(x, g.main.name)
 		return
 	case g.main.id == "":
-		x.text, x.next = "Debuggers cannot request symbols because the binary has no build ID.", adviceOnBuildID
+		x.text, x.next = "Debuggers cannot request symbols because the binary has no build ID.", remedy.Say(adviceOnBuildID)
 		x.old = x.old && (old == nil || old.main.id == "")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.displaced && p.lines }):
-		x.text, x.next = "The ID belongs to another product, so users with access to all products are served that product's file, which has no line information.", "Push again with a token for both products."
+		x.text, x.next = "The ID belongs to another product, so users with access to all products are served that product's file, which has no line information.", remedy.Say("Push again with a token for both products.")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return p.lines && p.dwz != nil }):
-		x.text, x.next = "The dwz file is missing, so stack traces will have no line numbers.", "Push the dwz file."
+		x.text, x.next = "The dwz file is missing, so stack traces will have no line numbers.", remedy.Say("Push the dwz file.")
 	case slices.ContainsFunc(g.parts, func(p *part) bool { return !p.image && !p.lines }):
-		x.text, x.next = "The debug info contains no line information.", "Compile with -g (MSVC: /Zi) and push again."
+		x.text, x.next = "The debug info contains no line information.", remedy.Say("Compile with -g (MSVC: /Zi) and push again.")
 	case g.main.unlinked:
 		x.text = "No " + file + " was pushed, and the binary names none: it was stripped or compiled without debug information."
-		x.next = "Push the " + file + " or the unstripped binary. If there is neither, compile with -g and push again."
+		x.next = remedy.Say("Push the %s or the unstripped binary. If there is neither, compile with -g and push again.", file)
 		if g.main.kind == catalog.KindPE { // debuggers cannot match a PDB with this binary
-			x.next = "Link with /DEBUG and push the PDB too, or with MinGW, compile with -g and do not strip."
+			x.next = remedy.Say("Link with /DEBUG and push the PDB too, or with MinGW, compile with -g and do not strip.")
 		}
 		x.awaited = c.awaitsDebugFile(g)
 	default:
-		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", "Push the "+file+" for this build."
+		x.text, x.next = "No "+file+" was pushed, so stack traces will have no line numbers.", remedy.Say("Push the %s for this build.", file)
 		x.awaited = c.awaitsDebugFile(g)
 	}
 	if with := g.main.from.with; with != "" && c.countSameName(g) > 1 {
@@ -453,7 +453,7 @@ func (c *checker) reportMissingLines(g *program) {
 		x.text += otherBuildText
 		x.next = c.adviceOnOtherBuild(g.main.from.ID)
 	}
-	x.next += adviceOnVendors
+	x.next = remedy.Say("%s"+adviceOnVendors, x.next)
 	c.addGapUnlessUpstream(x, g.main.name, g.main.debugKeys())
 }
 

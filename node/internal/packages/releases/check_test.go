@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/numbering"
 	"symkeep/node/nodetest/clustertest"
@@ -312,7 +313,7 @@ func TestPatternMatches(t *testing.T) {
 		}
 	}
 	_, err := w.WithdrawAcceptances(t.Context(), api.WithdrawRequest{Product: "my app", Patterns: []string{"x"}})
-	if err == nil || !strings.Contains(err.Error(), "accepted 'my app'") {
+	if err == nil || !strings.Contains(errmsg.Line(err), "accepted 'my app'") {
 		t.Errorf("WithdrawAcceptances = %v, want a hint with the quoted product", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 func (c *checker) listBaselines(baselines []*release) {
@@ -56,7 +56,7 @@ func (c *checker) compareLines(g *program) {
 	x := g.gap(api.GapFewerLines)
 	x.pkg, x.after, x.old = is.from.ID, old.main.from.Version, old != c.before[g]
 	x.text = fmt.Sprintf("Line information covers %s of the code, down from %s in %s.", is.coverage.Percent(), was.coverage.Percent(), x.after)
-	x.next = "Compile all sources and static libraries with -g (MSVC: /Zi) and push again."
+	x.next = remedy.Say("Compile all sources and static libraries with -g (MSVC: /Zi) and push again.")
 	c.addGap(x, g.main.name)
 }
 
@@ -87,16 +87,16 @@ func (c *checker) reportMissing(missing []*program) {
 			needed[g], x = true, x.deleted(g)
 		case c.row(old.platform).Programs == 0:
 			x.text = "This platform has no good package, although " + version + " included it."
-			x.next = "Push the build for this platform. If you have dropped the platform, accept the gap."
+			x.next = remedy.Say("Push the build for this platform. If you have dropped the platform, accept the gap.")
 		default:
 			if c.countSameName(old) > 0 {
 				version += old.main.from.with
 			}
-			x.text, x.next = "Present in "+version+", but missing from this version.", "Push the files. If you have removed or renamed one, accept the gap."
+			x.text, x.next = "Present in "+version+", but missing from this version.", remedy.Say("Push the files. If you have removed or renamed one, accept the gap.")
 		}
 		x.awaited = x.kind == api.GapNotPushed
 		if x.awaited && c.version.release.IsPinned() && len(c.version.all) > len(c.version.pushes) {
-			x.next += " If you ship a file from another commit of this version, check the shipped files to record that."
+			x.next = remedy.Say("%s If you ship a file from another commit of this version, check the shipped files to record that.", x.next)
 		}
 		c.addGap(x, old.main.name)
 	}
@@ -121,8 +121,8 @@ func (x gap) deleted(g *program) gap {
 	return x
 }
 
-func adviceOnDeleted(id catalog.PackageID) string {
-	return render.AdviceRestore.Text(string(id)) + ", or push the build again."
+func adviceOnDeleted(id catalog.PackageID) remedy.Remedy {
+	return remedy.Say("%s, or push the build again.", remedy.Restore.With(string(id)))
 }
 
 // isSuppliedElsewhere reports whether debuggers still get what a deleted program gave them.

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
@@ -284,15 +285,15 @@ func (c *checker) checkDependencies(q api.ReleaseRequest) {
 	for _, d := range missing {
 		c.names[foldPattern(d.Name)] = true
 		x := gap{kind: api.GapNotPushed, platform: platform{d.System, d.Arch},
-			text: "This version ships the file, but the build that provided its symbols was deleted.", next: "Push the symbols again."}
+			text: "This version ships the file, but the build that provided its symbols was deleted.", next: remedy.Say("Push the symbols again.")}
 		if p := c.trashedProvider(d.Keys); p != nil {
-			x.next = fmt.Sprintf("%s to restore %s %s, or push the symbols again.", render.AdviceRestore.Text(string(p.ID)), p.Product, p.Version)
+			x.next = remedy.Say("%s to restore %s %s, or push the symbols again.", remedy.Restore.With(string(p.ID)), p.Product, p.Version)
 		}
 		command := "symkeep release dependencies " + render.CommandLine(q.Product, q.Version)
 		if len(missing) == 1 {
-			x.next += fmt.Sprintf(" If the version does not ship the file, run `%s --withdraw %s`.", command, dependencyID(d))
+			x.next = remedy.Say("%s If the version does not ship the file, run `%s --withdraw %s`.", x.next, command, dependencyID(d))
 		} else { // lets files with the same provider share a gap
-			x.next += fmt.Sprintf(" If the version does not ship a file, look up its ID with `%s`, and pass that to `--withdraw`.", command)
+			x.next = remedy.Say("%s If the version does not ship a file, look up its ID with `%s`, and pass that to `--withdraw`.", x.next, command)
 		}
 		debugKeys := slices.DeleteFunc(slices.Clone(d.Keys), func(k symid.Key) bool { return k.Artifact == symid.Executable })
 		c.addGapUnlessUpstream(x, d.Name, debugKeys)

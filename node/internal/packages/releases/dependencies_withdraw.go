@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
@@ -117,7 +118,8 @@ func (r keptRecords) selectedBy(q api.DependenciesRequest) (keptRecords, error) 
 	}
 	for _, file := range q.Files {
 		if !known[strings.ToLower(file)] {
-			return keptRecords{}, errmsg.Errorf(catalog.ErrNotFound, "%s %s has no recorded dependency %.80q; use a name or ID that `symkeep release dependencies` lists",
+			return keptRecords{}, errmsg.New(catalog.ErrNotFound, remedy.Say("use a name or ID that `symkeep release dependencies` lists"),
+				"%s %s has no recorded dependency %.80q",
 				q.Product, q.Version, file)
 		}
 	}

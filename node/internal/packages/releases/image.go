@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -25,7 +26,7 @@ func (c *checker) checkImage(g *program) {
 	}
 	x, name := g.gap(api.GapNoImage), g.main.name
 	x.text = "Only the debug file was pushed; the binary is missing."
-	x.next = "Push the binary too. Debuggers need it to unwind stacks."
+	x.next = remedy.Say("Push the binary too. Debuggers need it to unwind stacks.")
 	x.old = old != nil
 	x.awaited = true
 	switch {

@@ -3,7 +3,6 @@ package releases
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const (
@@ -146,15 +145,15 @@ func findProduct(products map[string]*product, name string) (*product, error) {
 	if p := products[name]; p != nil {
 		return p, nil
 	}
-	return nil, errmsg.Errorf(catalog.ErrNotFound, "there are no packages for product %.80q; %s", name, productAdvice(products, name))
+	return nil, errmsg.New(catalog.ErrNotFound, productAdvice(products, name), "there are no packages for product %.80q", name)
 }
 
 // productAdvice helps to find the product that was meant by an unknown name.
-func productAdvice(products map[string]*product, name string) string {
-	advice := render.AdviceListProducts.Text()
+func productAdvice(products map[string]*product, name string) remedy.Remedy {
+	advice := remedy.ListProducts.With()
 	for other := range products {
 		if strings.EqualFold(other, name) {
-			advice = fmt.Sprintf("the closest match is %q", other)
+			advice = remedy.Say("the closest match is %q", other)
 		}
 	}
 	return advice
@@ -170,9 +169,9 @@ func (p *product) findVersion(name string) (*version, error) {
 			similar = append(similar, v.spelling())
 		}
 	}
-	advice := "its latest version is " + p.latest().spelling()
+	advice := remedy.Say("its latest version is %s", p.latest().spelling())
 	if len(similar) > 0 {
-		advice = "similar versions are " + strings.Join(similar, ", ")
+		advice = remedy.Say("similar versions are %s", strings.Join(similar, ", "))
 	}
-	return nil, errmsg.Errorf(catalog.ErrNotFound, "product %s has no version %.80q; %s", p.name, name, advice)
+	return nil, errmsg.New(catalog.ErrNotFound, advice, "product %s has no version %.80q", p.name, name)
 }

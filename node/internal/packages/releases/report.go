@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // A gap is an api.ReleaseGap without its files.
@@ -17,7 +18,8 @@ type gap struct {
 	kind            api.GapKind
 	platform        platform
 	pkg             catalog.PackageID
-	text, next      string
+	text            string
+	next            remedy.Remedy
 	ignored         bool
 	accepted, after string // as in api.ReleaseGap
 	old             bool   // the previous version has the gap too, or may have it
@@ -128,25 +130,25 @@ func (r *report) isBlocked(g *program) bool {
 
 // addNote reports something that does not fail the check. Unlike a gap, a note has no advice.
 func (r *report) addNote(g gap, file string) {
-	g.next, g.old = "", true
+	g.next, g.old = remedy.Remedy{}, true
 	r.Notes = r.appendFile(r.Notes, g, file)
 }
 
 func (r *report) appendFile(list []api.ReleaseGap, g gap, file string) []api.ReleaseGap {
 	fullPath := path.Join(g.folder, file)
-	awaited := g.awaited && g.next != ""
+	awaited := g.awaited && !g.next.IsZero()
 	g.folder, g.formerSystem, g.awaited = "", "", false
 	at, ok := r.position[g]
 	if !ok {
 		at, r.position[g] = len(list), len(list)
-		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next, Ignored: g.ignored,
-			New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted, Folder: g.inside, Awaited: true})
+		list = append(list, api.ReleaseGap{Kind: g.kind, Platform: g.platform.String(), Package: g.pkg, Text: g.text, Next: g.next.Text, Advice: g.next,
+			Ignored: g.ignored, New: !g.old && g.kind != api.GapUnchecked, After: g.after, Accepted: g.accepted, Folder: g.inside, Awaited: true})
 	}
 	list[at].Awaited = list[at].Awaited && awaited
 	if file != "" {
 		list[at].Files = append(list[at].Files, file)
 	}
-	if file != "" && g.next != "" && g.kind.Acceptable() {
+	if file != "" && !g.next.IsZero() && g.kind.Acceptable() {
 		list[at].Paths = append(list[at].Paths, fullPath)
 	}
 	return list

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -80,12 +80,12 @@ func (g *program) isSameBuildAs(o *program) bool {
 const otherBuildText = " A later push has another build, but no CI system has identified it as a rerun, so it may come from another job."
 
 // adviceOnOtherBuild explains how to remove a package that a later one has not replaced.
-func (c *checker) adviceOnOtherBuild(id catalog.PackageID) string {
-	removal := render.AdviceDelete.Text(string(id))
+func (c *checker) adviceOnOtherBuild(id catalog.PackageID) remedy.Remedy {
+	removal := remedy.Delete.With(string(id))
 	if c.isPinned(id) {
-		removal = render.AdviceUnpinDelete.Text(string(id), string(id))
+		removal = remedy.UnpinAndDelete.With(string(id))
 	}
-	return "If the later build replaces this one, " + removal + ". Otherwise, rerun the job, or push this build with its missing files."
+	return remedy.Say("If the later build replaces this one, %s. Otherwise, rerun the job, or push this build with its missing files.", removal)
 }
 
 // runID returns a catalog.Origin.Run without its attempt.

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
 
@@ -51,7 +52,7 @@ func (c *checker) checkShipped(q api.ReleaseRequest) {
 		}
 	}
 	if c.Shipped == 0 && len(c.Gaps) == 0 && len(readable) == len(q.Shipped) { // an accepted installer has programs
-		c.addGap(gap{kind: api.GapUnchecked, text: "The given paths contain no binaries with executable code.", next: "Specify the files that you will ship."}, "")
+		c.addGap(gap{kind: api.GapUnchecked, text: "The given paths contain no binaries with executable code.", next: remedy.Say("Specify the files that you will ship.")}, "")
 	}
 }
 
@@ -77,7 +78,7 @@ func (c *checker) checkPushed(g, pushed *program) {
 		c.addNote(x, g.main.path)
 		return
 	}
-	x.next = "Push it too. Debuggers need it to read minidumps."
+	x.next = remedy.Say("Push it too. Debuggers need it to read minidumps.")
 	c.addGap(x, g.main.path)
 }
 
@@ -100,7 +101,7 @@ func (c *checker) reportChangedCopy(g *program) {
 	file := path.Join(x.folder, g.main.name)
 	x.folder, x.old = "", true
 	x.text = "The shipped file differs from the pushed file with the same name, and has no build ID to match them by."
-	x.next = adviceOnBuildID + " For third-party files, push the exact copy that you ship, or accept the gap by file name."
+	x.next = remedy.Say(adviceOnBuildID + " For third-party files, push the exact copy that you ship, or accept the gap by file name.")
 	c.addGap(x, file)
 }
 
@@ -149,13 +150,13 @@ func (c *checker) checkNotPushed(g *program, sameName []*program) {
 			c.addNote(x, g.main.path)
 			return
 		}
-		x.next = "Ship the file that was built for this version, or push this file as part of the version."
+		x.next = remedy.Say("Ship the file that was built for this version, or push this file as part of the version.")
 	case at >= 0:
-		x.text, x.next = "The shipped file does not match the build that was pushed.", "Push the symbols for this build, or ship the build that was pushed."
+		x.text, x.next = "The shipped file does not match the build that was pushed.", remedy.Say("Push the symbols for this build, or ship the build that was pushed.")
 	case c.isBlocked(g):
 		return
 	default:
-		x.kind, x.text, x.next = api.GapNotPushed, "No good package contains symbols for the shipped file.", adviceOnUnpushed
+		x.kind, x.text, x.next = api.GapNotPushed, "No good package contains symbols for the shipped file.", remedy.Say(adviceOnUnpushed)
 		x.old = true
 		c.addGapUnlessUpstream(x, g.main.path, g.main.debugKeys())
 		return

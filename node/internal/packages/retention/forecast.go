@@ -2,7 +2,6 @@ package retention
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // Special values of decision.lifetime, in ascending order. All real durations lie between the first two.
@@ -52,7 +52,7 @@ func (s *Service) forecast(ctx context.Context, settings catalog.Settings, out *
 			out.ByProduct = append(out.ByProduct, *products[name])
 		}
 	}
-	out.Warnings = slices.Concat(out.Warnings, p.warnings(settings.Retention), lossWarnings(out.ByProduct))
+	out.Warnings = slices.Concat(out.Warnings, p.warnings(settings.Retention), lossWarnings(out))
 	return p, nil
 }
 
@@ -119,9 +119,9 @@ func (e *entry) countIn(f *api.RetentionForecast) {
 func deletionCount(f api.RetentionForecast) int { return f.Delete + f.Expire + f.Displace }
 
 // lossWarnings points out deletions that probably include symbols of shipped software.
-func lossWarnings(products []api.RetentionForecast) []string {
+func lossWarnings(out *api.Retention) []string {
 	var unpinned []string
-	for _, f := range products {
+	for _, f := range out.ByProduct {
 		if f.Pinned == 0 && f.Product != catalog.SystemProduct {
 			unpinned = append(unpinned, f.Product)
 		}
@@ -129,6 +129,6 @@ func lossWarnings(products []api.RetentionForecast) []string {
 	if len(unpinned) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the rules delete packages from %s, where nothing is pinned; "+render.AdvicePinReleases.Text(),
-		render.FirstOf(unpinned, 20))}
+	text := "the rules delete packages from " + render.FirstOf(unpinned, 20) + ", where nothing is pinned"
+	return []string{out.Advisories.Add(text, remedy.PinReleases.With())}
 }

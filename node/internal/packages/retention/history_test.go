@@ -246,6 +246,9 @@ func (h *history) record(id catalog.PackageID, files []file) {
 		if h.withoutBuildIDKeys {
 			report.Files[no].Keys = slices.DeleteFunc(report.Files[no].Keys, func(k catalog.RankedKey) bool { return k.Key.Kind == symid.KindBuildID })
 		}
+		if !h.fsm.Raised() {
+			catalog.DropLayouts(report.Files[no].Findings)
+		}
 		if h.fsm.FeatureLevel() < 19 { // old versions stored only the message
 			for i := range report.Files[no].Findings {
 				f := &report.Files[no].Findings[i]

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -162,8 +163,8 @@ func (s *Service) checkFilters(rules []catalog.RetentionRule) error {
 	for _, r := range rules {
 		filter := r.MisreadFilter()
 		if filter != "" && !slices.Contains(s.fsm.Settings().Retention, r) {
-			return errmsg.Errorf(catalog.ErrInvalid, "the filter %q was sent as a product or branch name, so the rule would match too many packages; "+
-				"upgrade the client, and write the filter as a separate field", filter)
+			return errmsg.New(catalog.ErrInvalid, remedy.Say("upgrade the client, and write the filter as a separate field"),
+				"the filter %q was sent as a product or branch name, so the rule would match too many packages", filter)
 		}
 	}
 	return nil

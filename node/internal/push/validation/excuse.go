@@ -27,10 +27,8 @@ func (v *Validator) excuseFiles(ctx context.Context, p catalog.Package, files []
 // nameInAdvice completes the commands that findings suggest, so that they can be pasted.
 func nameInAdvice(findings []catalog.Finding, product, file string) {
 	for i, f := range findings {
-		parts := f.Parts("")
-		if advice := render.FillAcceptCommand(parts.Advice, product, file); advice != parts.Advice {
-			parts.Advice = advice
-			findings[i].Message = parts.Message()
+		if parts := f.Parts("").Accepting(render.AcceptArguments(product, file)); parts.Accept != "" {
+			findings[i].SetParts(parts)
 		}
 	}
 }

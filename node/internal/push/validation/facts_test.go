@@ -1,7 +1,14 @@
 package validation
 
 import (
+	"slices"
+	"testing"
+	"testing/synctest"
+
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
+	"symkeep/node/nodetest/clustertest"
+	"symkeep/raftfsm"
 	"symkeep/raftfsm/view"
 )
 
@@ -31,4 +38,20 @@ func (f *farm) allFindings() (all []catalog.Finding) {
 		}
 	}
 	return all
+}
+
+func TestLayoutWaitsForTheRaise(t *testing.T) {
+	for _, level := range []int{raftfsm.PreviousFeature, raftfsm.MaxFeature} {
+		synctest.Test(t, func(t *testing.T) {
+			f := &farm{Cluster: clustertest.NewAt(t, level), t: t}
+			id := f.push("app", "tiny.stripped", validate.CodeNoLines)
+			f.start()
+			f.expect(catalog.StateFailed, id)
+			found := f.allFindings()
+			at := slices.IndexFunc(found, func(f catalog.Finding) bool { return f.Code == validate.CodeNoLines })
+			if at < 0 || found[at].HasLayout() != f.FSM.Raised() || found[at].Parts("").Accept != "app tiny.stripped" {
+				t.Errorf("findings at level %d = %+v, want one that can be accepted, with a layout only after the raise", level, found)
+			}
+		})
+	}
 }

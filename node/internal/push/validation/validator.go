@@ -272,6 +272,12 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 			report.Files[i].IDs = catalog.WithoutSystems(report.Files[i].IDs)
 		}
 	}
+	if !v.fsm.Raised() {
+		catalog.DropLayouts(report.Findings)
+		for _, file := range report.Files {
+			catalog.DropLayouts(file.Findings)
+		}
+	}
 	if err := v.recordReports(ctx, p.ID, token, report.Files); err != nil {
 		return verdict, err
 	}

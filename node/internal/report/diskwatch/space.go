@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -80,7 +81,7 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	}
 	w.level, w.alarm = level, ""
 	if effect != "" {
-		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; %s", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect, blobstore.FullAdvice)
+		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; %s", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect)
 	}
 	w.cfg.Logger.Info("disk level changed", "node", w.cfg.Node, "level", string(level), "before", string(before))
 }
@@ -99,9 +100,9 @@ func (w *Watch) FullError() error {
 		if d.sp.Level() != blobstore.LevelReadOnly {
 			continue
 		}
-		return errmsg.Errorf(catalog.ErrFull, "node %s: %.1f%% of the %d bytes on the disk containing %s are used, "+
-			"and above %.0f%% the node rejects changes that grow the catalog; %s",
-			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly, blobstore.FullAdvice)
+		return errmsg.New(catalog.ErrFull, remedy.Say("%s", blobstore.FullAdvice),
+			"the disk of node %s is full: %.1f%% of the %d bytes on the disk containing %s are used, and above %.0f%% the node rejects changes that grow the catalog",
+			w.cfg.Node, 100*d.sp.Share(), d.sp.Used+d.sp.Avail, d.dir, 100*d.sp.Marks.ReadOnly)
 	}
 	return nil
 }

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/suspend"
@@ -258,7 +260,8 @@ func (w *Watch) check() error {
 		}
 		p.stuck += passed
 		if p.stuck >= w.hungAfter {
-			return fmt.Errorf("disk is not responding: writing %d bytes to the %s %s has been blocked for %s; check the kernel log and the disk, then restart the node",
+			return errmsg.New(nil, remedy.Say("check the kernel log and the disk, then restart the node"),
+				"disk is not responding: writing %d bytes to the %s %s has been blocked for %s",
 				probeBytes, p.what, p.dir, p.stuck.Round(time.Second))
 		}
 		if p.stuck >= w.slowAfter {

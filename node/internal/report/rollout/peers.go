@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/fanout"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/cluster/membership"
@@ -52,7 +53,7 @@ func (p *Probe) checkPeers(ctx context.Context, responding, silent []catalog.Mem
 		return errors.New("no other member is responding")
 	}
 	if err := p.checkConnections(ctx, responding, silent); err != nil {
-		return fmt.Errorf("%w; %s", err, reachAdvice)
+		return errmsg.Advise(err, remedy.Say(reachAdvice))
 	}
 	return nil
 }

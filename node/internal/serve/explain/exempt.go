@@ -1,14 +1,13 @@
 package explain
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 	"symkeep/internal/validate"
@@ -97,14 +96,16 @@ func (q *question) adviseOnLoneBinary() {
 	}
 	switch q.out.Exempt {
 	case catalog.NotExempt:
-		q.out.Next += "; " + render.AdviceAcceptBinary.Text(commandWord(binary.Product, "PRODUCT")+" "+commandWord(cmp.Or(q.nearName, "FILE"), "FILE"))
+		accept := remedy.AcceptBinary.With(commandWord(binary.Product, "PRODUCT") + " " + commandWord(q.nearName, "FILE"))
+		q.out.Advise(remedy.Join("; ", q.out.Advice, accept))
 	case catalog.ExemptWaiver:
-		q.out.Next = "no action is needed, because the product has accepted this gap"
+		q.out.Advise(remedy.Say("no action is needed, because the product has accepted this gap"))
 	default:
-		q.out.Next = "no action is needed, because the binary needs no debug information"
+		q.out.Advise(remedy.Say("no action is needed, because the binary needs no debug information"))
 		isForFile := func(a upstream.Answer) bool { return a.Skip != catalog.SkipKind && a.Skip != catalog.SkipOnly }
 		if !slices.ContainsFunc(q.out.Upstreams, isForFile) {
-			q.out.Next = "the binary needs no debug information" + addVendor
+			q.out.Advise(remedy.Say("the binary needs no debug information"))
+			q.mayBeVendors = true
 		}
 	}
 }

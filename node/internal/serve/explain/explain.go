@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile/fingerprint"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
@@ -148,7 +149,11 @@ func (e *Explainer) Behind(ctx context.Context) string {
 	return ""
 }
 
+// whyBehind returns a text that terminals and pages both show, so it leaves out how each of them lists the nodes that are down.
 func whyBehind(err error) string {
+	if errmsg.RemedyOf(err).ID == remedy.StartMajority {
+		err = errmsg.Advise(err, remedy.Say("start a majority of the voters"))
+	}
 	return errmsg.Line(err)
 }
 
@@ -188,6 +193,8 @@ type question struct {
 	nearName       string       // of the most similar file
 	foundAnswers   []api.Answer // the answer that follows from each file of out.Found
 	waitingAnswers []api.Answer // the answer that follows from each file of out.Waiting
+
+	mayBeVendors bool // an upstream for a vendor may help, unless addRemedy knows better
 }
 
 func newQuestion(q api.FindQuery, parsed symid.Query) *question {

@@ -27,7 +27,7 @@ func (f *finder) holders(d catalog.Digest) ([]string, error) {
 		}
 	}
 	if len(names) == 0 && b.HasCopy() {
-		names = []string{"the bucket"}
+		names = []string{"the backup location"}
 	}
 	return names, err
 }

@@ -3,16 +3,16 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/upstream"
 )
 
 // addRemedy adds advice to the result if an upstream may have the file, but was not queried because of the token's scope or because the
-// file name is private.
+// file name is private. Otherwise it may suggest a new upstream.
 func (q *question) addRemedy(f *finder) {
 	upstreams := f.fsm.Upstreams()
 	isMiss := q.out.Answer == api.AnswerNeverSeen || q.out.Answer == api.AnswerPartial
@@ -21,7 +21,7 @@ func (q *question) addRemedy(f *finder) {
 	case len(upstreams) == 0:
 	case q.out.Answer == api.AnswerUpstream && !f.limited:
 		if advice := q.privateNameAdvice(f); advice != "" {
-			q.out.Next = "the file name is private, so only cached builds are served: " + advice
+			q.out.Advise(remedy.Say("the file name is private, so only cached builds are served: %s", advice))
 		}
 	case !isMiss || hasOtherCause:
 	case f.limited:
@@ -30,10 +30,13 @@ func (q *question) addRemedy(f *finder) {
 		q.out.Remedy = q.privateNameAdvice(f)
 	}
 	if q.out.Answer == api.AnswerUpstream && f.needsToken(q.out.Upstream) {
-		q.out.Next = strings.TrimSuffix("a debugger gets this file only with a token, because the upstream needs a secret; "+q.out.Next, "; ")
+		needsToken := remedy.Say("a debugger gets this file only with a token, because the upstream needs a secret")
+		q.out.Advise(remedy.Join("; ", needsToken, q.out.Advice))
 	}
 	if q.out.Remedy != "" {
-		q.out.Next = strings.TrimSuffix(q.out.Next, addVendor) + "; " + q.out.Remedy
+		q.out.Advise(remedy.Say("%s; %s", q.out.Advice, q.out.Remedy))
+	} else if q.mayBeVendors {
+		q.out.Advise(remedy.Say("%s; %s", q.out.Advice, remedy.AddUpstream.With()))
 	}
 	isCustomThirdParty := func(u catalog.Upstream) bool { return !u.IsPreset() && !u.Own }
 	if !f.limited && !slices.ContainsFunc(upstreams, isCustomThirdParty) {

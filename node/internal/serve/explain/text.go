@@ -8,7 +8,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -28,9 +28,11 @@ func (q *question) explain(f *finder) {
 		q.out.Note = ""
 		q.out.Text = fmt.Sprintf("served by upstream %s: downloaded, verified and cached on %s", q.out.Upstream, formatTime(q.cached.Fetched.UTC()))
 	case q.out.Note != "" && f.behind == "":
-		q.out.Text, q.out.Next = q.out.Note, pushPDB
+		q.out.Text = q.out.Note
+		q.out.Advise(remedy.Say(pushPDB))
 	default:
-		q.out.Text, q.out.Next = q.reason(f), q.advice(f)
+		q.out.Text = q.reason(f)
+		q.out.Advise(q.advice(f))
 	}
 	q.adviseOnLoneBinary()
 	q.explainPortable()
@@ -55,7 +57,7 @@ func (q *question) explainGuest() {
 	default:
 		q.out.Text += "; " + text
 	}
-	q.out.Next = "push " + g.Path + " again with a token for both products"
+	q.out.Advise(remedy.Say("push %s again with a token for both products", g.Path))
 }
 
 func (q *question) reason(f *finder) string {
@@ -145,7 +147,7 @@ func (q *question) fileOfAnswer() (api.FoundFile, bool) {
 }
 
 // advice says what to do if a key is not served.
-func (q *question) advice(f *finder) string {
+func (q *question) advice(f *finder) remedy.Remedy {
 	var id catalog.PackageID
 	if file, ok := q.fileOfAnswer(); ok {
 		id = file.Candidate.Package
@@ -154,91 +156,90 @@ func (q *question) advice(f *finder) string {
 	}
 	switch q.out.Answer {
 	case api.AnswerUnreachable:
-		return "start one of these nodes, or push the same files again"
+		return remedy.Say("start one of these nodes, or push the same files again")
 	case api.AnswerInterrupted:
-		return "run the same push again; it uploads only the missing files"
+		return remedy.Say("run the same push again; it uploads only the missing files")
 	case api.AnswerLost:
-		return "start the nodes that had a replica, or push the same files again"
+		return remedy.Say("start the nodes that had a replica, or push the same files again")
 	case api.AnswerPartial:
 		if q.lacking != nil {
-			return q.lacking.out.Next
+			return q.lacking.out.Advice
 		}
-		return "push the unstripped file or its .debug file as well"
+		return remedy.Say("push the unstripped file or its .debug file as well")
 	case api.AnswerPending:
-		wait := render.AdviceAwaitVerdict.Text(string(id))
+		wait := remedy.AwaitVerdict.With(string(id))
 		if i := slices.IndexFunc(q.out.Waiting, func(w api.WaitingFile) bool { return w.Package == id }); i >= 0 && q.out.Waiting[i].State == catalog.StateOpen {
-			wait += "; if the push was interrupted, run it again"
+			return remedy.Say("%s; if the push was interrupted, run it again", wait)
 		}
 		return wait
 	case api.AnswerStuck:
-		return render.AdviceFindCause.Text(string(id), string(id))
+		return remedy.FindCause.With(string(id))
 	case api.AnswerDeleted:
 		file, _ := q.fileOfAnswer()
 		inTime := file.KnownUntil.IsZero() || file.KnownUntil.After(f.now)
 		if inTime && file.Candidate.State == catalog.StateTrashed {
-			return render.AdviceUndelete.Text(string(id)) + ", or push the files again"
+			return remedy.Say("%s, or push the files again", remedy.Undelete.With(string(id)))
 		}
-		return "push the files again"
+		return remedy.Say("push the files again")
 	case api.AnswerFailed:
 		return fixFailure(id)
 	}
 	if f.noSources && q.asksFor(symid.KindSource) {
-		return "use a token with permission to read source files"
+		return remedy.Say("use a token with permission to read source files")
 	}
 	if f.behind != "" {
-		return "try again when the cluster has a leader"
+		return remedy.Say("try again when the cluster has a leader")
 	}
 	if len(q.out.Near) > 0 {
 		return q.similarAdvice(q.out.Near[0])
 	}
 	if q.asksFor(symid.KindSource) {
-		return "push the binary with --sources from the machine that compiled it; symkeep check --sources shows which source files are found there"
+		return remedy.Say("push the binary with --sources from the machine that compiled it; symkeep check --sources shows which source files are found there")
 	}
-	return "push the build that produced this file" + addVendor
+	q.mayBeVendors = true
+	return remedy.Say("push the build that produced this file")
 }
 
-func fixFailure(id catalog.PackageID) string {
-	return "fix the errors and push again; " + render.AdviceSeeFindings.Text(string(id))
+func fixFailure(id catalog.PackageID) remedy.Remedy {
+	return remedy.Say("fix the errors and push again; %s", remedy.SeeFindings.With(string(id)))
 }
-
-var addVendor = "; for a system or third-party file, " + render.AdviceAddUpstream.Text()
 
 // similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
-func (q *question) similarAdvice(m api.NearMiss) string {
+func (q *question) similarAdvice(m api.NearMiss) remedy.Remedy {
 	if m.IsFailedBuild() {
 		return fixFailure(m.Package)
 	}
 	if m.State != catalog.StateGood {
-		return "check the state of the package that contains " + render.AdviceCheckSimilar.Text(string(m.Package))
+		return remedy.CheckSimilar.With(string(m.Package))
 	}
 	switch m.Relation {
 	case api.OtherArtifact:
 		if q.asksFor(symid.KindPDB) {
-			return "only the binary was pushed: " + pushPDB
+			return remedy.Say("only the binary was pushed: " + pushPDB)
 		}
 		if q.wantsDebuginfo() {
-			return "only the executable was pushed: push the unstripped file, the .debug file or the dSYM from the same build as well"
+			return remedy.Say("only the executable was pushed: push the unstripped file, the .debug file or the dSYM from the same build as well")
 		}
-		return "only debug info was pushed: push the executable from the same build as well"
+		return remedy.Say("only debug info was pushed: push the executable from the same build as well")
 	case api.OtherForm:
 		if strings.Contains(m.Key, "/msfz0/") {
-			return "only the compressed PDB was pushed, which most debuggers cannot read: push the uncompressed PDB as well"
+			return remedy.Say("only the compressed PDB was pushed, which most debuggers cannot read: push the uncompressed PDB as well")
 		}
 		if len(q.query.Keys) > 0 {
 			if _, compressed := symid.Uncompressed(q.query.Keys[0]); compressed {
-				return "no action is needed if the debugger falls back to the uncompressed PDB, which is available"
+				return remedy.Say("no action is needed if the debugger falls back to the uncompressed PDB, which is available")
 			}
 		}
 		if q.asksFor(symid.KindBreakpad) || q.query.Lookup.ByCode {
-			return "if you use Breakpad, run dump_syms on the pushed file, and push the resulting .sym file"
+			return remedy.Say("if you use Breakpad, run dump_syms on the pushed file, and push the resulting .sym file")
 		}
-		return "push the original file too, because only a file generated from it was pushed"
+		return remedy.Say("push the original file too, because only a file generated from it was pushed")
 	case api.OtherName:
-		return "the file was renamed: push it under the requested name"
+		return remedy.Say("the file was renamed: push it under the requested name")
 	case api.OtherAge:
-		return "the binary and the PDB come from different linker runs: push the PDB that was generated with this binary"
+		return remedy.Say("the binary and the PDB come from different linker runs: push the PDB that was generated with this binary")
 	}
-	return "only a different build was pushed: push the build that you are debugging"
+	return remedy.Say("only a different build was pushed: push the build that you are debugging")
 }
 
 func (q *question) wantsDebuginfo() bool {

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/serve/ranking"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
@@ -137,6 +138,7 @@ func (q *question) explainUpstreams() {
 	}
 	hasOwnAdvice := q.out.Behind != "" || q.asksFor(symid.KindSource) // a source file cannot be pushed by itself
 	if advice := render.UpstreamAdvice(q.out.Upstreams); advice != "" && q.out.IsUnknownBuild() && !hasOwnAdvice {
-		q.out.Next = advice
+		q.out.Advise(remedy.Say("%s", advice))
+		q.mayBeVendors = false
 	}
 }

@@ -117,6 +117,7 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (out e
 			continue // it was pushed a moment ago, or fetched from an upstream since the request
 		}
 		found[i].Answer, found[i].Text, found[i].Next, found[i].Note, found[i].Near = a.Answer, a.Text, a.Next, a.Note, a.Near
+		found[i].Advice = a.Advice
 		found[i].Upstreams = a.Upstreams
 		if found[i].Own && a.Exempt != catalog.NotExempt {
 			found[i].Own = false

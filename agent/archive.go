@@ -3,15 +3,15 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
-
 	"sync/atomic"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/validate"
@@ -40,7 +40,8 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	case errors.Is(err, validate.ErrNoSymbols), container.Faulty(err):
 		f.Archive = err
 	case durable.IsNoSpace(err):
-		return nil, fmt.Errorf("not enough disk space to extract the archive: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", err)
+		return nil, errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a directory with more free space"),
+			"not enough disk space to extract the archive: %w", err)
 	case err != nil:
 		return nil, err
 	}

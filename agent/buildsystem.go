@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
 
@@ -55,8 +56,8 @@ func isNamedBuildSystemFile(f File) bool {
 func checkNamedFilesDecided(files []File, elsewhere map[missing]presence) error {
 	for m, p := range elsewhere {
 		if p == undecided && isNamedBuildSystemFile(files[m.file]) {
-			return errmsg.Errorf(catalog.ErrUnavailable, "%s: its debug file is not in this push, and the server could not confirm that it has it: "+
-				"add the debug file, or push this file separately from its build directory", files[m.file].Path)
+			return errmsg.New(catalog.ErrUnavailable, remedy.Say("add the debug file, or push this file separately from its build directory"),
+				"%s: its debug file is not in this push, and the server could not confirm that it has it", files[m.file].Path)
 		}
 	}
 	return nil

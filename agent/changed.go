@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // errLocal marks a failure to read a file that was readable during the scan.
@@ -43,5 +44,5 @@ func (f *File) readError(pos int64, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%s: its size is now %d bytes instead of %d: %w", f.Local, pos, f.Size, ErrChanged)
 	}
-	return fmt.Errorf("%w: %w", err, errLocal)
+	return errmsg.Errorf(errLocal, "%w", err)
 }

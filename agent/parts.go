@@ -152,7 +152,7 @@ func (u *partUpload) attempt(ctx context.Context, s Server) error {
 			return err
 		}
 		u.encoding = blob.Raw
-		u.report.Report(Event{Event: EventSentRaw, Path: u.file.Path, Server: s.Base(), Message: err.Error()})
+		u.report.Report(Event{Event: EventSentRaw, Path: u.file.Path, Server: s.Base(), Message: errmsg.Line(err)})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/api"
 	blob "symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/nodetest/realnode"
 )
 
@@ -114,7 +115,7 @@ func TestBodyLimitTooLow(t *testing.T) {
 		return true
 	}
 	_, err := agent.Push(t.Context(), symConfig(t, uniqueSym("a", 0)), c.servers(), &events{})
-	if err == nil || errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), "client_max_body_size") {
+	if err == nil || errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(errmsg.Line(err), "client_max_body_size") {
 		t.Errorf("Push = %v, want a permanent error with advice", err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 )
@@ -94,7 +95,7 @@ func (c Config) Validate() error {
 		{"comment", c.Comment, catalog.MaxComment, false},
 	} {
 		if t.need && strings.TrimSpace(t.text) == "" {
-			errs = append(errs, fmt.Errorf("%s is empty: set --%[1]s", t.what))
+			errs = append(errs, errmsg.New(nil, remedy.Say("set --%s", t.what), "%s is empty", t.what))
 		}
 		errs = append(errs, catalog.CheckText(t.what, t.text, t.limit))
 	}
@@ -115,7 +116,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("probe interval %s is too short, the minimum is 10ms", c.Probe))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return errmsg.Errorf(ErrUsage, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return errmsg.Errorf(ErrUsage, "%v", err)
 	}
 	return nil
 }
@@ -409,7 +410,7 @@ func (p *push) keepLease(ctx context.Context) error {
 			return late(ctx, rctx, s, err)
 		})
 		if r.final && r.err != nil && ctx.Err() == nil {
-			return fmt.Errorf("package %s: cannot renew the upload lease: %w: push again to upload the remaining files", p.id, r.err)
+			return errmsg.New(nil, remedy.Say("push again to upload the remaining files"), "package %s: cannot renew the upload lease: %w", p.id, r.err)
 		}
 	}
 }

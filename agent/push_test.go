@@ -21,6 +21,7 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/freeport"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/nodetest/realnode"
@@ -219,7 +220,7 @@ func TestPushErrors(t *testing.T) {
 		{"full", fail(fmt.Errorf("12 GiB left, 20 GiB reserved: %w", catalog.ErrFull)), nil, catalog.ErrUnavailable, "12 GiB left"},
 		{"invalid", fail(fmt.Errorf("product is banned: %w", catalog.ErrInvalid)), nil, catalog.ErrInvalid, "product is banned"},
 		{"no product", nil, func(c *agent.Config) { c.Product = " " }, agent.ErrUsage, "product is empty"},
-		{"everything at once", nil, func(c *agent.Config) { c.Version, c.Timeout, c.Uploads = "", 0, 1000 }, agent.ErrUsage, "version is empty: set --version; timeout 0s"},
+		{"everything at once", nil, func(c *agent.Config) { c.Version, c.Timeout, c.Uploads = "", 0, 1000 }, agent.ErrUsage, "version is empty\ntimeout 0s"},
 		{"a long label", nil, func(c *agent.Config) { c.Labels = map[string]string{"k": strings.Repeat("x", 2000)} }, agent.ErrUsage, "label k"},
 		{"no files", nil, func(c *agent.Config) { c.Paths = nil }, agent.ErrUsage, "no PATH"},
 	} {
@@ -232,7 +233,7 @@ func TestPushErrors(t *testing.T) {
 				tt.cfg(&cfg)
 			}
 			_, err := agent.Push(t.Context(), cfg, c.servers(), &events{})
-			if !errors.Is(err, tt.is) || !strings.Contains(err.Error(), tt.text) {
+			if !errors.Is(err, tt.is) || !strings.Contains(errmsg.Line(err), tt.text) {
 				t.Errorf("Push = %v, want %q", err, tt.text)
 			}
 		})
@@ -604,7 +605,7 @@ func TestPushToken(t *testing.T) {
 	c := newCluster(t, realnode.Start(t), 1)
 	secret := requireToken(t, c.Node)
 	cfg := config(tree(t, map[string]string{"a.sym": string(sym("a", 1, 1000))}))
-	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); !agent.IsRefused(err) || !strings.Contains(err.Error(), "SYMKEEP_TOKEN") {
+	if _, err := agent.Push(t.Context(), cfg, c.servers(), &events{}); !agent.IsRefused(err) || !strings.Contains(errmsg.Line(err), "SYMKEEP_TOKEN") {
 		t.Errorf("Push without a token = %v, want a refusal that names SYMKEEP_TOKEN", err)
 	}
 	cfg.Token = secret[:20]

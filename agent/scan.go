@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
 
@@ -30,7 +31,7 @@ var ErrUsage = walk.ErrUsage
 
 // ErrChanged says that a file is not the one that was scanned: a build step still
 // writes to it.
-var ErrChanged = errors.New("the file changed after it was scanned; wait for the build to finish and push again")
+var ErrChanged = errmsg.New(nil, remedy.Say("wait for the build to finish and push again"), "the file changed after it was scanned")
 
 // hashChunk is how much of a file is read at once, per worker.
 const hashChunk = 1 << 20
@@ -239,7 +240,8 @@ func (s *scanner) read(ctx context.Context, no int) error {
 func (s *scanner) skipLocked(no int) error {
 	f := &s.files[no]
 	if s.leaveOut || f.Explicit || walk.MayHaveSymbols(f.Path) || f.Identity.Class != validate.ClassUnknown {
-		return fmt.Errorf("%s: locked by another process; nothing was uploaded: wait for that process to finish, or skip the file with --exclude", f.Local)
+		return errmsg.New(nil, remedy.Say("wait for that process to finish, or skip the file with --exclude"),
+			"%s: locked by another process; nothing was uploaded", f.Local)
 	}
 	s.skipped[no] = "locked by another process"
 	return nil
@@ -282,7 +284,7 @@ func (s *scanner) take(ctx context.Context, file *os.File, no int) error {
 		if f.Ignored = validate.Ignored(f.subject(0), f.Identity); f.Ignored {
 			return nil
 		}
-		return errmsg.Errorf(ErrUsage, "the file size of %d bytes exceeds the limit of %d (4 TiB): skip the file with --exclude", f.Size, catalog.MaxFileBytes)
+		return errmsg.New(ErrUsage, remedy.Say("skip the file with --exclude"), "the file size of %d bytes exceeds the limit of %d (4 TiB)", f.Size, catalog.MaxFileBytes)
 	}
 	installer, err := s.dir.IsInstaller(ctx, file, f.Size, f.Path)
 	if err != nil {
@@ -369,7 +371,7 @@ func (s *scanner) summary(paths []string) error {
 	case e.Files == 0:
 		return nothingError{errmsg.Errorf(ErrUsage, "nothing to push: %s: found %s, but no symbol files or executables", strings.Join(paths, ", "), render.Count(e.Ignored, "file"))}
 	case e.Files > catalog.MaxFiles:
-		return errmsg.Errorf(ErrUsage, "found %d files, but a package can contain at most %d: split them across several pushes", e.Files, catalog.MaxFiles)
+		return errmsg.New(ErrUsage, remedy.Say("split them across several pushes"), "found %d files, but a package can contain at most %d", e.Files, catalog.MaxFiles)
 	}
 	return nil
 }

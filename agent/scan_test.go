@@ -17,6 +17,7 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -331,7 +332,7 @@ func TestVerifyUnchanged(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = agent.VerifyUnchanged(&files[0], t.Context())
-		if !errors.Is(err, agent.ErrChanged) || !strings.Contains(err.Error(), "foo.sym") || strings.Count(err.Error(), "push again") != 1 {
+		if !errors.Is(err, agent.ErrChanged) || !strings.Contains(errmsg.Line(err), "foo.sym") || strings.Count(errmsg.Line(err), "push again") != 1 {
 			t.Errorf("%s: VerifyUnchanged = %v, want ErrChanged with the name and advice", tt.name, err)
 		}
 	}

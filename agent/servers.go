@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -235,8 +236,8 @@ func (p *servers) learn(no int, cluster catalog.ClusterID) error {
 		p.cluster = cluster
 	}
 	if p.cluster != cluster {
-		return fmt.Errorf("%s: this server is in cluster %q, but the push started in cluster %q: check --server: %w",
-			p.list[no].Base(), cluster, p.cluster, ErrOtherCluster)
+		return errmsg.New(ErrOtherCluster, remedy.Say("pass only servers of the same cluster to --server"),
+			"%s: this server is in cluster %q, but the push started in cluster %q", p.list[no].Base(), cluster, p.cluster)
 	}
 	p.known[no] = true
 	return nil

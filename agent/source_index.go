@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/srcindex"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/pdb"
 	"symkeep/internal/symid"
@@ -99,7 +100,7 @@ func (x *indexer) index(f *File) error {
 	case errors.Is(err, srcindex.ErrOwnIndex), errors.Is(err, pdb.ErrNotWritable):
 		x.skipped.Add(fmt.Sprintf("%s (%v)", f.Path, err))
 	case durable.IsNoSpace(err):
-		return fmt.Errorf("not enough disk space for a temporary copy: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", err)
+		return errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a directory with more free space"), "not enough disk space for a temporary copy: %w", err)
 	default:
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -110,8 +111,8 @@ func (p *push) overdue(st api.PackageStatus, idle time.Duration) error {
 	if st.State == catalog.StateGood {
 		what = "good, but not yet confirmed by all nodes"
 	}
-	return errmsg.Errorf(catalog.ErrUnavailable, "package %s: %s, and nothing moved for %s; the package remains committed, so check it later with `symkeep package show %s`",
-		p.id, what, idle.Round(time.Second), p.id)
+	return errmsg.New(catalog.ErrUnavailable, remedy.Say("the package remains committed, so check it later with `symkeep package show %s`", p.id),
+		"package %s: %s, and nothing moved for %s", p.id, what, idle.Round(time.Second))
 }
 
 // VerdictOf is the verdict that a package's state stands for; a stuck one has none.

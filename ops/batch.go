@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // A batch changes one package after the other, and prints what each is then.
@@ -57,8 +58,8 @@ func (b *batch) carryOut(ctx context.Context, plan api.PackagesPlan, targeted bo
 		}
 	}
 	if b.what == api.ChangePurge && targeted && b.skipped > 0 {
-		return fmt.Errorf("the purge skipped %s, whose files are still stored; to erase one, run `symkeep package unpin ID` and `symkeep package purge ID`",
-			render.Count(b.skipped, "protected package"))
+		return errmsg.New(nil, remedy.Say("to erase one, run `symkeep package unpin ID` and `symkeep package purge ID`"),
+			"the purge skipped %s, whose files are still stored", render.Count(b.skipped, "protected package"))
 	}
 	return nil
 }
@@ -160,10 +161,10 @@ func (b *batch) selected(ctx context.Context, ids []catalog.PackageID) error {
 			changed++
 		case b.becameProtected(ctx, id, err):
 			b.skipped++
-			render.Wrap(b.env.Stderr, "skipped: ", errmsg.Line(err))
+			b.env.PrintError("skipped: ", err)
 		case errors.Is(err, catalog.ErrConflict), errors.Is(err, catalog.ErrNotFound):
 			failed++
-			render.Wrap(b.env.Stderr, "", errmsg.Line(err))
+			b.env.PrintError("", err)
 		default:
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/sleep"
 )
@@ -50,7 +51,7 @@ func newBucketCommand(env Env, name, short string, run func(context.Context, *Se
 }
 
 func bucketStatusCommand(env Env) *cobra.Command {
-	return newBucketCommand(env, "status", "show the bucket settings and the age of the latest backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
+	return newBucketCommand(env, "status", "show the backup location, its settings and the age of the latest backup", func(ctx context.Context, s *Servers, _ []string) (api.BucketStatus, error) {
 		return Ask(ctx, s, (*api.Client).Bucket)
 	})
 }
@@ -58,14 +59,14 @@ func bucketStatusCommand(env Env) *cobra.Command {
 func bucketSetCommand(env Env) *cobra.Command {
 	var r api.SetBucketRequest
 	var keep string
-	c := newBucketCommand(env, "set [URL|DIR]", "configure the backup bucket and test it from every node", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
+	c := newBucketCommand(env, "set [URL|DIR]", "configure the backup location and test it from every node", func(ctx context.Context, s *Servers, args []string) (st api.BucketStatus, err error) {
 		if len(args) > 0 {
 			r.URL = args[0]
 			if _, err := bucket.Parse(r.URL); err != nil { // a secret in it must not leave this machine
-				return st, Usage("%s", errmsg.Line(err))
+				return st, Usage("%v", err)
 			}
 		} else if keep == "" && !r.AllowUnversioned {
-			return st, Usage("specify a URL such as s3://BUCKET/PREFIX, or --keep-local")
+			return st, errmsg.New(ErrUsage, remedy.Say("pass a directory, a URL such as s3://BUCKET/PREFIX, or --keep-local"), "no backup location given")
 		}
 		if keep != "" {
 			d, err := api.ParseKeepLocal(keep)
@@ -81,15 +82,15 @@ func bucketSetCommand(env Env) *cobra.Command {
 		return st, err
 	})
 	c.Args = Args(0, 1, "at most one URL")
-	c.Long = "Start backing up to a bucket, or change its settings. Settings that you omit keep their values.\n\n" +
+	c.Long = "Set the backup location, or change its settings. Settings that you omit keep their values.\n\n" +
 		"URL is s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX. Add ?endpoint=https://HOST to use a\n" +
 		"compatible service. S3 URLs also accept the options region=NAME, style=path, sse=AES256,\n" +
 		"sse=aws:kms and kms=KEY. Don't put credentials in the URL; start each node with\n" +
 		"--bucket-credentials-file or --bucket-role instead.\n\n" +
-		"DIR must be the nodes' --backup-dir. A cluster without a bucket starts using it by itself.\n\n" +
-		"To move to another bucket, copy all objects to it first, then pass its URL."
+		"DIR must be the nodes' --backup-dir. A cluster without a backup location uses it by itself.\n\n" +
+		"To move to another backup location, copy all objects to it first, then pass its URL."
 	c.Example = "  symkeep bucket set 's3://acme-symbols/prod?region=eu-west-1'\n  symkeep bucket set --keep-local 30d"
-	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, then store them only in the bucket; use all to keep every file on the nodes again")
+	c.Flags().StringVar(&keep, "keep-local", "", "keep files on the nodes for this `TIME` after their last push, such as 30d, then store them only in the backup location; use all to keep every file on the nodes again")
 	c.Flags().BoolVar(&r.AllowUnversioned, "allow-unversioned", false, "allow --keep-local even if versioning is not enabled on the bucket")
 	AcceptYes(c.Flags())
 	return c
@@ -118,7 +119,7 @@ func bucketCompareCommand(env Env) *cobra.Command {
 		}
 		return c.StartBucketCompare(ctx)
 	}
-	c := bucketTaskCommand(env, "compare", "check the bucket for missing or corrupt objects", start,
+	c := bucketTaskCommand(env, "compare", "check the backup location for missing or corrupt objects", start,
 		func(asked, now api.BucketStatus) (bool, error) {
 			switch {
 			case now.NotBackingUp != nil && asked.NotBackingUp == nil:
@@ -130,14 +131,14 @@ func bucketCompareCommand(env Env) *cobra.Command {
 			case now.Missed > 0 && now.Writable():
 				return true, errors.New(render.MissedObjects)
 			case all && !now.Compare.All:
-				return true, errors.New("the bucket was changed during the comparison: run the command again")
+				return true, errmsg.New(nil, remedy.Say("run the command again"), "the backup location was changed during the comparison")
 			case all && !now.ReadOnly && !now.Proven.Equal(now.Compare.At):
-				return true, errors.New("all objects are intact, but this cluster has not saved a complete backup yet: run `symkeep bucket backup`")
+				return true, errmsg.New(nil, remedy.Say("run `symkeep bucket backup`"), "all objects are intact, but this cluster has not saved a complete backup yet")
 			}
 			return true, nil
 		})
-	c.Long = "Check that the bucket contains every blob in the catalog, and download a sample of the objects to\n" +
-		"verify them. If this cluster backs up to the bucket, it replaces missing or corrupt objects from\n" +
+	c.Long = "Check that the backup location contains every blob in the catalog, and download a sample of the\n" +
+		"objects to verify them. If this cluster backs up there, it replaces missing or corrupt objects from\n" +
 		"its own replicas where it can. The comparison also runs automatically once a day."
 	c.Flags().BoolVar(&all, "all", false, "verify every object instead of a sample; this resumes after a restart, and running the command again shows its progress")
 	return c
@@ -162,7 +163,7 @@ func bucketTaskCommand(env Env, name, short string, start bucketRequest, ended f
 		err = timeout.Wait(ctx, func(ctx context.Context) (done bool, why string, err error) {
 			now, err := Ask(ctx, s, (*api.Client).Bucket)
 			if err != nil || now.URL == "" {
-				return false, "", cmp.Or(err, errors.New("the bucket was removed"))
+				return false, "", cmp.Or(err, errors.New("the backup location was removed"))
 			}
 			if done, err = ended(asked, now); !done && len(now.Problems) > 0 && len(st.Problems) == 0 {
 				stop()
@@ -214,12 +215,12 @@ func bucketTakeOverCommand(env Env) *cobra.Command {
 		}
 		return st, err
 	}
-	c := bucketPlanCommand(env, "take-over", "make this cluster the bucket's only writer, for example after a restore", takeOver,
+	c := bucketPlanCommand(env, "take-over", "make this cluster the only writer of the backup location, for example after a restore", takeOver,
 		func(st api.BucketStatus) []string {
 			return []string{"make this cluster the owner of " + st.URL,
 				"if the previous owner is still running, its backups will stop and this cluster may delete its cold files: never do this when testing a restore"}
 		})
-	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "continue even if a newer backup contains packages that this cluster never had; that backup stays in the bucket")
+	c.Flags().BoolVar(&despiteNewer, "despite-newer", false, "continue even if a newer backup contains packages that this cluster never had; that backup stays in the backup location")
 	c.Flags().SetAnnotation("despite-newer", OnlyTyped, []string{"true"})
 	return c
 }
@@ -238,17 +239,17 @@ func bucketDiscardCommand(env Env) *cobra.Command {
 func bucketRemoveCommand(env Env) *cobra.Command {
 	var r api.RemoveBucketRequest
 	remove := func(c *api.Client, ctx context.Context) (api.BucketStatus, error) { return c.RemoveBucket(ctx, r) }
-	c := bucketPlanCommand(env, "remove", "stop using the bucket without deleting its objects", remove, func(st api.BucketStatus) []string {
+	c := bucketPlanCommand(env, "remove", "stop using the backup location without deleting its objects", remove, func(st api.BucketStatus) []string {
 		plan := []string{"stop backing up to " + st.URL, "its objects are left in place, and future purges will not delete them"}
 		if st.ReadOnly {
-			plan = append(plan, "this cluster will not be able to take over that bucket later, so new backups will need another bucket or prefix")
+			plan = append(plan, "this cluster will not be able to take over that backup location later, so new backups will need another location or prefix")
 		}
 		if r.LoseFiles {
-			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" stored only in the bucket: `symkeep package list --lost` will then list the packages to push again")
+			plan = append(plan, "lose "+render.Count(st.OnlyCopies, "blob")+" stored only in the backup location: `symkeep package list --lost` will then list the packages to push again")
 		}
 		return plan
 	})
-	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a bucket that is permanently gone, giving up any files that are not stored on a node")
+	c.Flags().BoolVar(&r.LoseFiles, "lose-files", false, "remove a backup location that is permanently gone, giving up any files that are not stored on a node")
 	return c
 }
 
@@ -261,7 +262,7 @@ func bucketPlanCommand(env Env, name, short string, change bucketRequest, plan f
 			return st, err
 		}
 		if st.URL == "" {
-			return st, errors.New("no bucket is configured")
+			return st, errmsg.New(nil, remedy.Say("set one with `symkeep bucket set`"), "no backup location is configured")
 		}
 		if env.PrintPlan(plan(st)...); !yes {
 			return api.BucketStatus{}, ErrNeedsYes

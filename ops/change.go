@@ -11,7 +11,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // A changeFunc changes one package. The request says who asks for it and why.
@@ -97,9 +99,9 @@ func changeCommand(env Env, what api.Change, short string, examples [2]string, c
 			case err != nil:
 				return err
 			case filter == "" && len(args) == 0:
-				return Usage("no packages selected: pass package IDs, or filters such as --product")
+				return errmsg.New(ErrUsage, remedy.Say("pass package IDs, or filters such as --product"), "no packages selected")
 			case filter != "" && len(args) > 0:
-				return Usage("%s cannot be combined with %s: pass either package IDs or filters", filter, args[0])
+				return errmsg.New(ErrUsage, remedy.Say("pass either package IDs or filters"), "%s cannot be combined with %s", filter, args[0])
 			case isProductAndVersion(args):
 				return b.changeVersion(cmd.Context(), args[0], args[1])
 			case filter == "":

@@ -41,7 +41,6 @@ func TestDeleteSaysWhatIsLost(t *testing.T) {
 		{"purge --yes " + id, strings.NewReader(""), loss, true},
 		{"purge --product app", nil, loss, false},
 		{"purge --product app", strings.NewReader("y\n"), "[y/N]", true},
-		{"purge --yes --built-before 2015-01-01", nil, "", false}, // this server ignores the filter
 	} {
 		var stderr bytes.Buffer
 		changed.Store(false)

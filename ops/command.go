@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // An Env is what commands need of their surroundings.
@@ -77,11 +79,11 @@ func needSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return Usage("no command given: expected one of %s", all)
 	}
-	if advice := explainMissing(cmd, args[0]); advice != "" && len(closest(args[0], commandNames(cmd))) == 0 {
-		return Usage("unknown command %q: %s", args[0], advice)
+	if advice := explainMissing(cmd, args[0]); !advice.IsZero() && len(closest(args[0], commandNames(cmd))) == 0 {
+		return errmsg.New(ErrUsage, advice, "unknown command %q", args[0])
 	}
 	if near := suggestCommands(cmd, args[0]); len(near) > 0 {
-		return Usage("unknown command %q, did you mean %s?", args[0], strings.Join(near, " or "))
+		return errmsg.New(ErrUsage, remedy.Say("did you mean %s?", strings.Join(near, " or ")), "unknown command %q", args[0])
 	}
 	return Usage("unknown command %q: expected one of %s", args[0], all)
 }

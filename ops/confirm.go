@@ -9,7 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/defuse"
 )
 
@@ -25,7 +27,7 @@ func AcceptYes(f *pflag.FlagSet) {
 }
 
 // ErrNeedsYes is the usage error of a command that printed its plan and changed nothing, because --yes was missing.
-var ErrNeedsYes = Usage("nothing was changed: run the command again with --yes to proceed")
+var ErrNeedsYes = errmsg.New(ErrUsage, remedy.Say("run the command again with --yes to proceed"), "nothing was changed")
 
 // confirm asks the person at the terminal. The answer is no unless it is y or yes.
 func (e Env) confirm(ctx context.Context, question string) error {

@@ -8,6 +8,8 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render"
 	"symkeep/internal/store/bucket"
 )
 
@@ -40,9 +42,20 @@ func (e *ExitError) Error() string {
 // Unwrap returns Err.
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// Usage makes an error with the status ExitUsage.
+// ErrUsage is the kind of the errors with the status ExitUsage. Without a remedy, they point to the command's help.
+var ErrUsage error = &ExitError{ExitUsage, errors.New("wrong arguments")}
+
+// Usage makes an error with the status ExitUsage, even if its cause has another one. It keeps the remedy of the cause.
 func Usage(format string, args ...any) error {
-	return &ExitError{ExitUsage, fmt.Errorf(format, args...)}
+	return &ExitError{ExitUsage, errmsg.Errorf(nil, format, args...)}
+}
+
+// PrintError writes an error after which a command continues, and on another line its remedy. head is a label such as "warning: ".
+func (e Env) PrintError(head string, err error) {
+	render.Wrap(e.Stderr, head, err.Error())
+	if r := errmsg.RemedyOf(err); !r.IsZero() {
+		render.Wrap(e.Stderr, "hint: ", r.Text)
+	}
 }
 
 // ExitCode returns the status that an error of a command stands for.

@@ -7,7 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
 
@@ -31,7 +33,7 @@ func findingsCommand(env Env) *cobra.Command {
 					return p.Print(c, func(w io.Writer) error { return explain(w, c) })
 				}
 			}
-			return Usage("unknown finding code %q: run `symkeep findings` to list the codes", args[0])
+			return errmsg.New(ErrUsage, remedy.Say("run `symkeep findings` to list the codes"), "unknown finding code %q", args[0])
 		},
 	}
 	JSONFlag(c.Flags(), &asJSON)

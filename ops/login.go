@@ -19,7 +19,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 func loginCommand(env Env) *cobra.Command {
@@ -78,9 +80,9 @@ type loginResult struct {
 func (l *loggingIn) run(ctx context.Context) (err error) {
 	switch {
 	case len(l.urls) == 0:
-		return Usage("no URL given: pass a node's URL, such as https://symbols:8480")
+		return errmsg.New(ErrUsage, remedy.Say("pass a node's URL, such as https://symbols:8480"), "no URL given")
 	case l.env.LoginFile == "":
-		return errors.New("this user has no configuration directory: set SYMKEEP_CONFIG_DIR to choose where the login is saved")
+		return errmsg.New(nil, remedy.Say("set SYMKEEP_CONFIG_DIR to choose where the login is saved"), "this user has no configuration directory")
 	case l.fingerprint != "":
 		if l.fingerprint, err = nodeauth.ParseFingerprint(l.fingerprint); err != nil {
 			return Usage("%w", err)
@@ -136,7 +138,8 @@ func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, er
 	fingerprint = nodeauth.Fingerprint(shown.Certificate)
 	switch {
 	case l.fingerprint != "" && l.fingerprint != fingerprint:
-		return "", &ExitError{ExitRefused, fmt.Errorf("the server's CA certificate has the fingerprint %s, expected %s: check the URL and the fingerprint in a node's log", fingerprint, l.fingerprint)}
+		return "", &ExitError{ExitRefused, errmsg.New(nil, remedy.Say("check the URL and the fingerprint in a node's log"),
+			"the server's CA certificate has the fingerprint %s, expected %s", fingerprint, l.fingerprint)}
 	case shown.Trusted || l.next.Authority != "":
 		return fingerprint, nil
 	case l.renews() && l.fingerprint == "" && strings.Contains(l.login.Authority, string(nodeauth.PEM(shown.Certificate))):
@@ -151,7 +154,8 @@ func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, er
 
 func (l *loggingIn) confirmAuthority(ctx context.Context, cert *x509.Certificate) error {
 	if l.env.Terminal == nil {
-		return Usage("this machine does not trust the server's CA certificate: compare its fingerprint with the one in a node's log, then run the command again with --fingerprint %s", nodeauth.Fingerprint(cert))
+		return errmsg.New(ErrUsage, remedy.Say("compare its fingerprint with the one in a node's log, then run the command again with --fingerprint %s", nodeauth.Fingerprint(cert)),
+			"this machine does not trust the server's CA certificate")
 	}
 	if l.renews() && l.login.Authority != "" {
 		fmt.Fprintln(l.env.Stderr, "The CA certificate has changed since your last login. This should only happen\n"+
@@ -191,7 +195,7 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 		return who, err
 	}
 	if l.next.Token = cmp.Or(typed, previous); l.next.Token == "" {
-		return who, &ExitError{ExitRefused, errors.New("no token given, but the server requires one: ask an operator to run `symkeep token create`")}
+		return who, &ExitError{ExitRefused, errmsg.New(nil, remedy.Say("ask an operator to run `symkeep token create`"), "no token given, but the server requires one")}
 	}
 	return l.identify(ctx)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"net/url"
@@ -14,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/textfile"
 )
@@ -36,7 +37,7 @@ func ReadLogin(path string) (Login, error) {
 	}
 	var l Login
 	if json.Unmarshal(b, &l) != nil || len(l.Servers) == 0 { // the error could quote the token
-		return Login{}, fmt.Errorf("%s is corrupt: run `symkeep login URL` again", path)
+		return Login{}, errmsg.New(nil, remedy.Say("run `symkeep login URL` again"), "%s is corrupt", path)
 	}
 	return l, nil
 }

@@ -43,7 +43,7 @@ func (r *remote) lostPackages(ctx context.Context, q api.PackagesQuery, limit in
 	}
 	q.Limit = pageSize
 	for found := 0; ; {
-		page, err := r.packagesPage(ctx, q)
+		page, err := Send(ctx, &r.Servers, (*api.Client).Packages, q)
 		if err != nil {
 			return err
 		}

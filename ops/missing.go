@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 func missingCommand(env Env) *cobra.Command {
@@ -187,7 +189,7 @@ func missingIgnore(env Env) *cobra.Command {
 				req = api.IgnoreRequest{Remove: patterns}
 			}
 			if len(patterns) == 0 && remove {
-				return Usage("nothing to remove: pass a PATTERN")
+				return errmsg.New(ErrUsage, remedy.Say("pass a PATTERN"), "nothing to remove")
 			}
 			return r.ignoreModules(cmd.Context(), env, req)
 		},

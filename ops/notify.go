@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 func notifyCommand(env Env) *cobra.Command {
@@ -117,9 +118,6 @@ func notifySet(env Env) *cobra.Command {
 				rule.Repos = strings.Split(repos, ",")
 			}
 			rules, err := Send(cmd.Context(), &r.Servers, (*api.Client).SetNotifyRule, rule)
-			if err == nil && lacksFormat(rules, rule) {
-				err = errmsg.Errorf(catalog.ErrConflict, "rule %q was saved without --format because the node is too old: upgrade the cluster and run the command again", rule.Name)
-			}
 			return r.printNotifyRules(env, rules, err)
 		},
 	}
@@ -138,12 +136,6 @@ func notifySet(env Env) *cobra.Command {
 	f.StringVar(&rule.Secret, "secret", "", "use the secret called `NAME` to sign webhooks or to authenticate with GitHub or GitLab")
 	AcceptYes(c.Flags())
 	return c
-}
-
-// lacksFormat reports whether a node has ignored the format of a rule, as nodes of an older version do.
-func lacksFormat(stored api.NotifyRules, rule catalog.NotifyRule) bool {
-	return rule.Format != "" && !strings.EqualFold(string(rule.Format), string(catalog.FormatFull)) &&
-		slices.ContainsFunc(stored.Rules, func(r catalog.NotifyRule) bool { return r.Name == rule.Name && r.Format == "" })
 }
 
 func notifyRemove(env Env) *cobra.Command {
@@ -282,7 +274,7 @@ func notifyRetry(env Env) *cobra.Command {
 			for _, a := range args {
 				id, err := strconv.ParseUint(a, 10, 64)
 				if err != nil {
-					return Usage("invalid notification ID %q: see `symkeep notify queue`", a)
+					return errmsg.New(ErrUsage, remedy.Say("see `symkeep notify queue`"), "invalid notification ID %q", a)
 				}
 				req.IDs = append(req.IDs, id)
 			}

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Offline is the work on data directories of nodes that do not run.
@@ -29,7 +31,7 @@ func DataDirFlag(f *pflag.FlagSet, dir *string) {
 // NeedDataDir returns a usage error if no data directory is given.
 func NeedDataDir(dir string) error {
 	if dir == "" {
-		return Usage("no data directory given: set --data-dir")
+		return errmsg.New(ErrUsage, remedy.Say("set --data-dir"), "no data directory given")
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func (l *firstPackages) visit(ctx context.Context, q api.PackagesQuery, limit in
 // noteOmitted says how many packages a list has omitted.
 func (r *remote) noteOmitted(ctx context.Context, w io.Writer, q api.PackagesQuery, shown int, s *selection) error {
 	q.Limit, q.Count, q.Platforms = 1, true, false
-	page, _ := r.packagesPage(ctx, q) // an error only costs the number
+	page, _ := Send(ctx, &r.Servers, (*api.Client).Packages, q) // an error only costs the number
 	hasTotal := page.Total != nil && *page.Total > shown && !s.lost && q.Before == ""
 	total := "more than " + render.Number(shown)
 	switch {

@@ -7,7 +7,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const (
@@ -34,14 +36,15 @@ func (s *Servers) packageID(ctx context.Context, arg string) (catalog.PackageID,
 		return id, nil
 	}
 	if !isAbbreviatedID(arg) {
-		return "", Usage("invalid package ID %.64q: use an ID from `symkeep package list`, or at least its first %d characters", arg, minIDPrefix)
+		return "", errmsg.New(ErrUsage, remedy.Say("use an ID from `symkeep package list`, or at least its first %d characters", minIDPrefix),
+			"invalid package ID %.64q", arg)
 	}
 	found, err := s.PackagesWithPrefix(ctx, arg, maxListed+1)
 	switch {
 	case err != nil:
 		return "", err
 	case len(found) == 0:
-		return "", fmt.Errorf("no package ID begins with %s: see `symkeep package list`", arg)
+		return "", errmsg.New(nil, remedy.Say("see `symkeep package list`"), "no package ID begins with %s", arg)
 	case len(found) == 1:
 		return found[0].ID, nil
 	}
@@ -113,7 +116,7 @@ func (s *Servers) newestPackage(ctx context.Context, env Env, product, version s
 		others = append(others, fmt.Sprintf("%s (%s)", render.PackageID(env.Stderr, p.ID), about))
 	}
 	if newest == "" {
-		return "", fmt.Errorf("no package found for product %.80q and version %.80q: see `symkeep package list`", product, version)
+		return "", errmsg.New(nil, remedy.Say("see `symkeep package list`"), "no package found for product %.80q and version %.80q", product, version)
 	}
 	if len(others) == 0 {
 		return newest, nil

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/ops"
 )
 
@@ -53,7 +54,9 @@ func TestNamingPackages(t *testing.T) {
 		root.SilenceUsage = true
 		root.SetErr(&out)
 		root.SetArgs(strings.Fields("package " + tt.args + " --server " + server.URL))
-		status := ops.ExitCode(root.ExecuteContext(t.Context()))
+		err := root.ExecuteContext(t.Context())
+		status := ops.ExitCode(err)
+		out.WriteString(errmsg.RemedyOf(err).Text)
 		if status != tt.status || !strings.Contains(out.String(), tt.text) || status != 0 && !strings.HasPrefix(out.String(), "Error") {
 			t.Errorf("package %s = exit status %d, %q, want %d and %q", tt.args, status, &out, tt.status, tt.text)
 		}

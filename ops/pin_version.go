@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // isProductAndVersion reports whether the arguments are PRODUCT VERSION rather than package IDs.
@@ -73,7 +74,7 @@ func (b *batch) pinRelease(ctx context.Context, packages []catalog.Package) erro
 // pinCommit adds the builds of one commit to a pinned release.
 func (b *batch) pinCommit(ctx context.Context, args []string, commit string) error {
 	if !isProductAndVersion(args) || strings.TrimSpace(commit) == "" {
-		return Usage("to add a commit to a release, pass PRODUCT VERSION --commit HASH")
+		return errmsg.New(ErrUsage, remedy.Say("to add a commit to a release, pass PRODUCT VERSION --commit HASH"), "--commit needs a product and a version")
 	}
 	request := api.PinCommitRequest{Product: strings.TrimSpace(args[0]), Version: strings.TrimSpace(args[1]), Commit: commit}
 	added, err := Send(ctx, &b.Servers, (*api.Client).PinCommit, request)
@@ -110,13 +111,14 @@ func (b *batch) pinAll(ctx context.Context, packages []catalog.Package) error {
 			included = true
 			render.Wrap(b.env.Stderr, "note: ", fmt.Sprintf("the release includes package %s, which is %s, so debuggers do not get its files now", p.ID, render.State(p.State)))
 		case p.State == catalog.StateOpen || p.State == catalog.StateCommitted:
-			unfinished = errmsg.Errorf(catalog.ErrUnavailable, "package %s is not pinned, because its push has not finished; run this command again later", p.ID)
+			unfinished = errmsg.New(catalog.ErrUnavailable, remedy.Say("run this command again later"),
+				"package %s is not pinned, because its push has not finished", p.ID)
 		case p.State == catalog.StateTrashed && p.Previous == catalog.StateGood:
 			render.Wrap(b.env.Stderr, "warning: ", fmt.Sprintf("a package of this version was deleted; to restore it, run `symkeep package undelete %s`", p.ID))
 		}
 	}
 	if len(ids) == 0 && unfinished == nil && !included {
-		return fmt.Errorf("%s %s has no good package to pin: see `symkeep package list`", packages[0].Product, packages[0].Version)
+		return errmsg.New(nil, remedy.Say("see `symkeep package list`"), "%s %s has no good package to pin", packages[0].Product, packages[0].Version)
 	}
 	if err := b.selected(ctx, ids); err != nil {
 		return err
@@ -146,7 +148,7 @@ func (s *Servers) packagesOfVersion(ctx context.Context, product, version string
 	case err != nil || len(found) > 0:
 		return found, err
 	case strings.Contains(product+version, "*"):
-		return nil, Usage("to select packages with *, use --product and --version")
+		return nil, errmsg.New(ErrUsage, remedy.Say("to select packages with *, use --product and --version"), "PRODUCT and VERSION cannot contain wildcards")
 	}
-	return nil, fmt.Errorf("no package found for product %.80q and version %.80q: see `symkeep package list`", product, version)
+	return nil, errmsg.New(nil, remedy.Say("see `symkeep package list`"), "no package found for product %.80q and version %.80q", product, version)
 }

@@ -13,7 +13,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const retentionHelp = "A rule consists of filters and limits, such as \"product=app version=*nightly* last=10 days=30\".\n" +
@@ -196,10 +198,10 @@ func retentionSet(env Env) *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.none && len(args) > 0 {
-				return Usage("--none cannot be combined with rules: pass one or the other")
+				return errmsg.New(ErrUsage, remedy.Say("pass one or the other"), "--none cannot be combined with rules")
 			}
 			if !f.none && len(args) == 0 && !cmd.Flags().Changed("pin-tags") && !f.unpinOtherTags {
-				return Usage("no rules given: pass at least one rule, or --none to keep every package")
+				return errmsg.New(ErrUsage, remedy.Say("pass at least one rule, or --none to keep every package"), "no rules given")
 			}
 			req, err := f.request(cmd, args)
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -48,7 +49,7 @@ func packageRetry(env Env) *cobra.Command {
 			case err != nil:
 				return err
 			case filter != "" && len(args) > 0:
-				return Usage("%s cannot be combined with %s: pass either package IDs or filters", filter, args[0])
+				return errmsg.New(ErrUsage, remedy.Say("pass either package IDs or filters"), "%s cannot be combined with %s", filter, args[0])
 			case filter != "":
 				q, err := s.query()
 				if err := errors.Join(err, timeout.Check()); err != nil {
@@ -58,7 +59,7 @@ func packageRetry(env Env) *cobra.Command {
 					q.State = catalog.StateFailed
 				}
 				if !s.lost && !q.Narrows() {
-					return Usage("%s would select every package: add a filter such as --failed", filter)
+					return errmsg.New(ErrUsage, remedy.Say("add a filter such as --failed"), "%s would select every package", filter)
 				}
 				return (&retrial{remote: &b.remote, list: s.each(&b.remote), timeout: timeout, out: Printer{env, b.json}}).run(cmd.Context(), q)
 			case isProductAndVersion(args):
@@ -68,7 +69,7 @@ func packageRetry(env Env) *cobra.Command {
 				t := retrial{remote: &b.remote, list: b.eachOfVersion, timeout: timeout, out: Printer{env, b.json}}
 				return t.run(cmd.Context(), api.PackagesQuery{Product: args[0], Version: args[1]})
 			case len(args) == 0:
-				return Usage("no packages selected: pass package IDs, or filters such as --failed")
+				return errmsg.New(ErrUsage, remedy.Say("pass package IDs, or filters such as --failed"), "no packages selected")
 			}
 			return b.named(cmd.Context(), args)
 		},

@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -14,7 +13,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // pageSize is how many packages one request asks for.
@@ -149,7 +150,7 @@ func pastTime(flag, value string, now time.Time) (time.Time, error) {
 	case err != nil:
 		return limit, Usage("%s: %w", flag, err)
 	case !limit.Before(now):
-		return limit, Usage("%s %s would select every package: use an age such as 90d", flag, value)
+		return limit, errmsg.New(ErrUsage, remedy.Say("use an age such as 90d"), "%s %s would select every package", flag, value)
 	}
 	return limit, nil
 }
@@ -189,8 +190,6 @@ func (s *selection) targetsBuilds() bool {
 	}
 	return !selectsOld && !hasOthers
 }
-
-var errNoBuiltBefore = errors.New("the server is too old to support --built-before: upgrade it")
 
 // Labels reads the values of --label flags, KEY=VALUE each. Errors are of usage.
 func Labels(flags []string) (map[string]string, error) {
@@ -233,11 +232,7 @@ func (s *selection) plan(ctx context.Context, r *remote, change api.Change) (api
 	if err := req.Validate(); err != nil {
 		return api.PackagesPlan{}, Usage("%w", err)
 	}
-	plan, err := sendLong(ctx, &r.Servers, (*api.Client).PlanPackages, req)
-	if err == nil && !plan.BuiltBefore.Equal(q.BuiltBefore) {
-		return api.PackagesPlan{}, errNoBuiltBefore
-	}
-	return plan, err
+	return sendLong(ctx, &r.Servers, (*api.Client).PlanPackages, req)
 }
 
 // packages is an eachPackage.
@@ -247,9 +242,6 @@ func (r *remote) packages(ctx context.Context, q api.PackagesQuery, limit int, f
 	for p, err := range r.EachPackage(ctx, q) {
 		if err != nil {
 			return err
-		}
-		if !q.BuiltBefore.IsZero() && !p.Built().Before(q.BuiltBefore) {
-			return errNoBuiltBefore
 		}
 		f(p)
 		if found++; found == limit {
@@ -265,7 +257,7 @@ func (s *Servers) EachPackage(ctx context.Context, q api.PackagesQuery) iter.Seq
 	q.Limit = cmp.Or(q.Limit, pageSize)
 	return func(yield func(catalog.Package, error) bool) {
 		for { // a page may be empty and not the last one
-			page, err := s.packagesPage(ctx, q)
+			page, err := Send(ctx, s, (*api.Client).Packages, q)
 			if err != nil {
 				yield(catalog.Package{}, err)
 				return
@@ -281,15 +273,4 @@ func (s *Servers) EachPackage(ctx context.Context, q api.PackagesQuery) iter.Seq
 			q.Before = catalog.PackageID(page.Next)
 		}
 	}
-}
-
-// packagesPage returns a page of packages, unless the server has ignored a filter.
-func (s *Servers) packagesPage(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error) {
-	page, err := Send(ctx, s, (*api.Client).Packages, q)
-	switch {
-	case err != nil:
-	case !page.DeletedSince.Equal(q.DeletedSince):
-		err = errors.New("the server is too old to support --deleted-since: upgrade it")
-	}
-	return page, err
 }

@@ -17,6 +17,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -152,9 +154,9 @@ func (s *Servers) Clients() ([]*api.Client, error) {
 	case s.loginErr != nil:
 		return nil, Usage("no server given, and the login cannot be read: %w", s.loginErr)
 	case s.local:
-		return nil, Usage("no server given: set --server or SYMKEEP_SERVER, or --data-dir on a node, or run `symkeep login URL`")
+		return nil, errmsg.New(ErrUsage, remedy.Say("set --server or SYMKEEP_SERVER, or --data-dir on a node, or run `symkeep login URL`"), "no server given")
 	default:
-		return nil, Usage("no server given: set --server or SYMKEEP_SERVER, or run `symkeep login URL`")
+		return nil, errmsg.New(ErrUsage, remedy.Say("set --server or SYMKEEP_SERVER, or run `symkeep login URL`"), "no server given")
 	}
 	token, authority, err := s.credentials()
 	if err != nil {

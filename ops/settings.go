@@ -59,9 +59,9 @@ func settingsApply(env Env) *cobra.Command {
 			"from standard input.\n\n" +
 			"A change needs --yes if it may delete packages, opens access, moves backups, lowers the replicas,\n" +
 			"or removes a trust rule or an upstream.\n\n" +
-			"Even with --yes, the command never unpins packages, stops backups, takes over a bucket, removes\n" +
-			"the last receiver of alarms or your own access, resumes retention after a restore, or sends a\n" +
-			"secret to a new address.",
+			"Even with --yes, the command never unpins packages, stops backups, takes over a backup location,\n" +
+			"removes the last receiver of alarms or your own access, resumes retention after a restore, or sends\n" +
+			"a secret to a new address.",
 		Example: "  symkeep settings apply settings.yaml --dry-run\n  symkeep settings apply settings.yaml --yes",
 		Args:    Args(1, 1, "one FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/spelling"
 )
 
@@ -33,7 +35,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 	})
 	word := cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()) // -json is read as -j -s -o -n
 	if near := closest(word, names); len(near) > 0 {
-		return Usage("%w, did you mean --%s?", err, strings.Join(near, " or --"))
+		return errmsg.New(ErrUsage, remedy.Say("did you mean --%s?", strings.Join(near, " or --")), "%w", err)
 	}
 	return Usage("%w", err)
 }
@@ -77,11 +79,15 @@ func isHarmless(cmd *cobra.Command) bool {
 }
 
 // explainMissing says how to do what a missing command of a group would do. It is empty if it doesn't know.
-func explainMissing(cmd *cobra.Command, name string) string {
-	if cmd.Name() == "token" && len(closest(name, []string{"rotate", "renew", "replace", "regenerate"})) > 0 {
-		return "to replace a token, run `symkeep token create`, give the new token to its users, and then run `symkeep token revoke ID` for the old one"
+func explainMissing(cmd *cobra.Command, name string) remedy.Remedy {
+	isLike := func(group string, names ...string) bool { return cmd.Name() == group && len(closest(name, names)) > 0 }
+	switch {
+	case isLike("token", "rotate", "renew", "replace", "regenerate"):
+		return remedy.Say("to replace a token, run `symkeep token create`, give the new token to its users, and then run `symkeep token revoke ID` for the old one")
+	case isLike("backup", "status", "show", "info"):
+		return remedy.Say("to see the backup location and the age of the latest backup, run `symkeep bucket status`")
 	}
-	return ""
+	return remedy.Remedy{}
 }
 
 // listing has the names of commands that list something.

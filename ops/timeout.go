@@ -3,13 +3,13 @@ package ops
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 )
@@ -41,7 +41,7 @@ func (t *Timeout) Wait(ctx context.Context, f func(context.Context) (done bool, 
 		wctx, cancel = context.WithTimeout(ctx, t.limit)
 	}
 	defer cancel()
-	last := api.Unreachable(errors.New("no server has responded")).Error()
+	last := api.Unreachable(errors.New("no server has responded"))
 	for {
 		done, why, err := f(wctx)
 		switch {
@@ -52,15 +52,15 @@ func (t *Timeout) Wait(ctx context.Context, f func(context.Context) (done bool, 
 		case err != nil && wctx.Err() == nil && !IsTemporary(err):
 			return err
 		case err != nil && wctx.Err() == nil:
-			last = err.Error()
+			last = err
 		case err == nil:
-			last = why
+			last = errors.New(why)
 		}
 		if !sleep.For(wctx, pollEvery) {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			return &ExitError{ExitUnavailable, fmt.Errorf("gave up after %s: %s", render.Duration(t.limit), last)}
+			return &ExitError{ExitUnavailable, errmsg.Errorf(nil, "gave up after %s: %v", render.Duration(t.limit), last)}
 		}
 	}
 }

@@ -14,7 +14,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 func tokenCommand(env Env) *cobra.Command {
@@ -54,7 +56,7 @@ func tokenCreate(env Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Label, req.Lifetime = args[0], expires.Milliseconds()
 			if role == "" && !req.Debugger {
-				return Usage("no role given: set --role to reader, pusher or operator, or to push-only for CI jobs")
+				return errmsg.New(ErrUsage, remedy.Say("set --role to reader, pusher or operator, or to push-only for CI jobs"), "no role given")
 			}
 			var err error
 			if req.Role, err = catalog.ParseRole(cmp.Or(role, string(catalog.RoleReader))); err != nil {
@@ -80,9 +82,6 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 	t, err := Send(ctx, &r.Servers, (*api.Client).CreateToken, req)
 	if err != nil {
 		return err
-	}
-	if req.NoSources && !t.NoSources {
-		return fmt.Errorf("the node is too old to support --no-sources, so token %s can read sources: revoke it and upgrade the node", t.ID)
 	}
 	if t.Warning != "" {
 		render.Wrap(env.Stderr, "warning: ", t.Warning)

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -21,7 +23,8 @@ func checkFlagValues(cmd *cobra.Command, args []string) error {
 		}
 		i++
 		if next := flagName(flags, args[i]); next != "" {
-			return ops.Usage("--%s needs a value, but is followed by %s: check for an empty variable, or write --%[1]s=VALUE if the value starts with a dash", f.Name, next)
+			return errmsg.New(ops.ErrUsage, remedy.Say("check for an empty variable, or write --%s=VALUE if the value starts with a dash", f.Name),
+				"--%s needs a value, but is followed by %s", f.Name, next)
 		}
 	}
 	return nil

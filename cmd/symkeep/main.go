@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/defuse"
 	"symkeep/ops"
 	"symkeep/ops/push"
@@ -81,18 +82,17 @@ func isCompletion(args []string) bool {
 	return len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd)
 }
 
-// message is the text of an error; a usage error is one line that says where to
-// read on.
+// message says what happened, and on another line what to do.
 func message(cmd *cobra.Command, err error, code int) string {
-	text := err.Error()
+	text, hint := err.Error(), errmsg.RemedyOf(err)
 	if errors.Is(err, context.Canceled) {
 		text = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted")
 	}
-	if code == ops.ExitUsage {
-		text = strings.ReplaceAll(text, "\n", "; ") + fmt.Sprintf(" (see `%s --help`)", cmd.CommandPath())
+	if hint.IsZero() && code == ops.ExitUsage {
+		hint = remedy.Say("see `%s --help`", cmd.CommandPath())
 	}
-	if r := errmsg.RemedyOf(err); !r.IsZero() {
-		text += "\nhint: " + r.Text
+	if hint.IsZero() {
+		return text
 	}
-	return text
+	return text + "\nhint: " + hint.Text
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,9 +16,10 @@ import (
 	"strings"
 	"testing"
 
-	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/nodetest/realnode"
 	"symkeep/ops"
 )
@@ -73,23 +73,21 @@ func TestStrangeConfig(t *testing.T) {
 	}
 }
 
-// TestMessage: an interrupt is called that, nothing is said twice in a row, and no text ends in the name of its kind.
+// TestMessage expects what happened, unchanged, and then one line with what to do.
 func TestMessage(t *testing.T) {
-	cmd := newTree()
+	advised := errmsg.New(catalog.ErrUnavailable, remedy.Say("start it"), "n2 is down")
 	for _, tt := range []struct {
 		err  error
 		want string
 	}{
 		{context.Canceled, "interrupted"},
-		{fmt.Errorf("n1: no leader: no leader: %w: %w", catalog.ErrUnavailable, catalog.ErrUnavailable), "n1: no leader"},
-		{fmt.Errorf("product is empty: %w: %w\nversion is empty: %[1]w", catalog.ErrInvalid, agent.ErrUsage), "product is empty\nversion is empty"},
-		{fmt.Errorf("n1: stops: %w; n2: is full: %w: try later", catalog.ErrUnavailable, catalog.ErrConflict), "n1: stops; n2: is full: try later"},
-		{api.NewError(fmt.Errorf("needs a token: %w", api.ErrRefused), "n1"), "needs a token (node n1)"},
-		{errors.New("--limit: invalid syntax"), "--limit: invalid syntax"},
-		{fmt.Errorf("package 01: %w", catalog.ErrNotFound), "package 01: not found"},
-		{fmt.Errorf("no such token, see `symkeep token list`: %w", catalog.ErrNotFound), "no such token, see `symkeep token list`"},
+		{errmsg.Errorf(catalog.ErrInvalid, "reason %q", "signature: invalid; keep"), `reason "signature: invalid; keep"`},
+		{api.NewError(advised, "n1"), "n2 is down (node n1)\nhint: start it"},
+		{ops.Usage("no PATH given"), "no PATH given\nhint: see `symkeep --help`"},
+		{ops.Usage("--node: %v", advised), "--node: n2 is down\nhint: start it"},
+		{ops.ErrNeedsYes, "nothing was changed\nhint: run the command again with --yes to proceed"},
 	} {
-		if got := message(cmd, tt.err, ops.ExitFailure); got != tt.want {
+		if got := message(newTree(), tt.err, ops.ExitCode(tt.err)); got != tt.want {
 			t.Errorf("message(%v) = %q, want %q", tt.err, got, tt.want)
 		}
 	}
@@ -176,7 +174,7 @@ func TestUnusable(t *testing.T) {
 		text   string
 	}{
 		{"/dev/stdin", ops.ExitUsage, "/dev/stdin is a pipe, expected a file or directory"},
-		{"a.zip", ops.ExitFailure, "nowhere: no such file or directory: set TMPDIR"},
+		{"a.zip", ops.ExitFailure, "nowhere: no such file or directory; nothing was uploaded\nhint: set TMPDIR"},
 	} {
 		cmd := program(t, dir, []string{"TMPDIR=" + filepath.Join(dir, "nowhere")}, "check", tt.path)
 		cmd.Stdin = strings.NewReader("MODULE")
@@ -202,9 +200,10 @@ func TestProxy(t *testing.T) {
 	} {
 		cmd := program(t, t.TempDir(), []string{"HTTP_PROXY=" + tt.proxy, "HTTPS_PROXY=" + tt.proxy}, "package", "list", "--server", tt.server)
 		out, _ := cmd.CombinedOutput()
-		through := "(through the proxy " + strings.TrimPrefix(tt.proxy, "http://") + "; set NO_PROXY=symbols.example to connect directly)"
-		if code := cmd.ProcessState.ExitCode(); code != tt.status || !strings.Contains(string(out), through) || !strings.Contains(string(out), tt.text) {
-			t.Errorf("%s through %s: exit status %d, %s, want %d with %q and %q", tt.server, tt.proxy, code, out, tt.status, tt.text, through)
+		through := "(through the proxy " + strings.TrimPrefix(tt.proxy, "http://") + ")"
+		hasHint := strings.HasSuffix(string(out), " set NO_PROXY=symbols.example to connect directly\n")
+		if code := cmd.ProcessState.ExitCode(); code != tt.status || !hasHint || !strings.Contains(string(out), through) || !strings.Contains(string(out), tt.text) {
+			t.Errorf("%s through %s: exit status %d, %s, want %d with %q, %q and a hint at NO_PROXY", tt.server, tt.proxy, code, out, tt.status, tt.text, through)
 		}
 	}
 }

@@ -19,7 +19,9 @@ import (
 
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/defuse"
 	"symkeep/node"
@@ -149,7 +151,7 @@ func addNodeFlags(f *pflag.FlagSet, cfg *node.Config, given *nodeFlags) {
 	f.Var(&ops.SizeFlag{Bytes: &cfg.IndexCacheBytes}, "index-cache-bytes", "maximum size of the disk cache for symbolication indexes")
 	f.Var(&ops.SizeFlag{Bytes: &cfg.ValidatorMemory}, "validator-memory", "total memory for the processes that validate packages and build indexes; the default is lower in a container with little memory")
 	f.Var(&ops.SizeFlag{Bytes: &cfg.UpstreamCacheBytes}, "upstream-cache-bytes", "maximum size of this node's cache for upstream files; 0 leaves upstream downloads to other nodes")
-	f.StringVar(&cfg.BackupDir, "backup-dir", "", "back up continuously to the existing `DIR`, such as a network mount, unless the cluster has a bucket; all nodes must see it at the same path")
+	f.StringVar(&cfg.BackupDir, "backup-dir", "", "back up continuously to the existing `DIR`, such as a network mount, unless the cluster has a backup location; all nodes must see it at the same path")
 	f.StringVar(&cfg.BucketCredentialsFile, "bucket-credentials-file", "", "read the bucket's S3 keys or Azure SAS token from `FILE`")
 	f.BoolVar(&cfg.BucketRole, "bucket-role", false, "access the bucket with the AWS role or Azure identity of this machine or pod")
 	f.StringVar(&cfg.BucketCAFile, "bucket-ca-file", "", "trust the CA certificate in this PEM `FILE` for the bucket endpoint")
@@ -180,7 +182,8 @@ func completeConfig(flags *pflag.FlagSet, given nodeFlags, out io.Writer, cfg *n
 		}
 	}
 	if runtime.GOOS == "windows" && len(cfg.Join) > 0 {
-		return ops.Usage("--join is not supported on Windows, where a node can only run standalone: to build a cluster, restore its backup on Linux")
+		return errmsg.New(ops.ErrUsage, remedy.Say("to build a cluster, restore its backup on Linux"),
+			"--join is not supported on Windows, where a node can only run standalone")
 	}
 	if len(given.hold) > 0 && cfg.Name == "" {
 		return ops.Usage("--hold requires --name")

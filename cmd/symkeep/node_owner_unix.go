@@ -4,11 +4,13 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // explainOwner adds a remedy to an error that occurred because part of the data directory belongs to another user. That is common in
@@ -33,8 +35,8 @@ func explainOwner(dataDir string, err error) error {
 		if owner == uid {
 			break
 		}
-		return fmt.Errorf("%w: %s belongs to user ID %d, but the node runs as user ID %d: run `chown -R %[4]d:%d` on the data directory as root, or run the node as its owner",
-			err, path, owner, uid, gid)
+		return errmsg.New(nil, remedy.Say("run `chown -R %d:%d` on the data directory as root, or run the node as its owner", uid, gid),
+			"%w: %s belongs to user ID %d, but the node runs as user ID %d", err, path, owner, uid)
 	}
 	return err
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"symkeep/internal/errmsg"
 )
 
 func TestExplainOwner(t *testing.T) {
@@ -20,7 +22,7 @@ func TestExplainOwner(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	advice := fmt.Sprintf("%s belongs to user ID %d, but the node runs as user ID %d: run `chown -R %[3]d:%d`", foreign, owner, os.Geteuid(), os.Getegid())
+	advice := fmt.Sprintf("%s belongs to user ID %d, but the node runs as user ID %d; run `chown -R %[3]d:%d`", foreign, owner, os.Geteuid(), os.Getegid())
 	for _, tt := range []struct {
 		name, dataDir, path string
 		cause               error
@@ -34,7 +36,7 @@ func TestExplainOwner(t *testing.T) {
 		{"a full disk", foreign, filepath.Join(foreign, "node-id.1"), syscall.ENOSPC, false},
 	} {
 		err := explainOwner(tt.dataDir, fmt.Errorf("start: %w", &fs.PathError{Op: "open", Path: tt.path, Err: tt.cause}))
-		if strings.Contains(err.Error(), advice) != tt.advised {
+		if strings.Contains(errmsg.Line(err), advice) != tt.advised {
 			t.Errorf("%s: %v, want advice: %t", tt.name, err, tt.advised)
 		}
 	}

@@ -7,7 +7,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket/source"
 	"symkeep/node"
 	"symkeep/node/offline"
@@ -30,7 +32,8 @@ func runRestoredNode(ctx context.Context, url string, cfg node.Config) error {
 		return runRestoringFounder(ctx, url, cfg)
 	}
 	if len(cfg.Join) > 0 {
-		return ops.Usage("--join and --restore-from cannot be used together: restore the first node only, and let the others join it, or add --bootstrap-expect on all nodes")
+		return errmsg.New(ops.ErrUsage, remedy.Say("restore the first node only, and let the others join it, or add --bootstrap-expect on all nodes"),
+			"--join and --restore-from cannot be used together")
 	}
 	if id, err := offline.ClusterOf(cfg.DataDir); err == nil {
 		cfg.Logger.Warn("the data directory already belongs to a cluster, so --restore-from is ignored; "+replaceRestoreFrom, "cluster", id)
@@ -57,7 +60,7 @@ func runRestoringFounder(ctx context.Context, url string, cfg node.Config) error
 	if err := offline.PrepareUnused(cfg.DataDir); err != nil {
 		return err
 	}
-	err := whileOffline(cfg.HTTPAddr, "this node is restoring the cluster from the bucket", func() error { return restoreNode(ctx, url, cfg) })
+	err := whileOffline(cfg.HTTPAddr, "this node is restoring the cluster from the backup location", func() error { return restoreNode(ctx, url, cfg) })
 	if err != nil {
 		return errors.Join(err, offline.AbandonRestore(cfg.DataDir)) // so that the node also starts without --restore-from
 	}
@@ -85,7 +88,7 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		return err
 	}
 	if r.Corrupt != "" {
-		log.Error("restored a corrupt catalog, because the bucket has no intact one", "err", r.Corrupt)
+		log.Error("restored a corrupt catalog, because the backup location has no intact one", "err", r.Corrupt)
 	}
 	for _, why := range r.Skipped {
 		log.Error("newer backup skipped", "err", why)
@@ -94,7 +97,7 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		log.Error("package exists only in a skipped backup, so push it again", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	for _, p := range r.Incomplete {
-		log.Error("package was purged after the backup, or its files are missing from the bucket", "package", p.ID, "product", p.Product, "version", p.Version)
+		log.Error("package was purged after the backup, or its files are missing from the backup location", "package", p.ID, "product", p.Product, "version", p.Version)
 	}
 	for _, p := range r.Purged {
 		log.Error("package was purged after the backup, and is served again", "package", p.ID, "product", p.Product, "version", p.Version)
@@ -112,8 +115,8 @@ func restoreNode(ctx context.Context, url string, cfg node.Config) error {
 		log.Warn("a backup kept during a takeover contains packages that were not restored", "key", k.Key, "packages", k.Packages)
 	}
 	if r.Blobs.Newer > 0 {
-		log.Warn("the bucket contains blobs that are newer than the catalog; push those builds again", "blobs", r.Blobs.Newer, "key", r.Blobs.NewerKeys[0])
+		log.Warn("the backup location contains blobs that are newer than the catalog; push those builds again", "blobs", r.Blobs.Newer, "key", r.Blobs.NewerKeys[0])
 	}
-	log.Info("restored; the bucket is read-only until you run `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
+	log.Info("restored; the backup location is read-only until you run `symkeep bucket take-over`", "key", r.Object, "packages", r.Packages, "incomplete", r.Packages-r.Servable)
 	return nil
 }

@@ -10,7 +10,9 @@ import (
 
 	"symkeep/cmd/symkeep/internal/service"
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 	"symkeep/ops/backup"
@@ -93,7 +95,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 func flagError(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if ok && !cmd.HasParent() && cmd.Flags().NArg() == 0 && newNodeCommand().Flags().Lookup(unknown.GetSpecifiedName()) != nil {
-		return ops.Usage("%w: no command was given, did you mean `symkeep node --%s`?", err, unknown.GetSpecifiedName())
+		return errmsg.New(ops.ErrUsage, remedy.Say("did you mean `symkeep node --%s`?", unknown.GetSpecifiedName()), "%w: no command was given", err)
 	}
 	return ops.FlagError(cmd, err)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v4"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/textfile"
 	"symkeep/internal/sys/yamlfile"
@@ -172,7 +174,7 @@ func setNode(cmd *cobra.Command, f *pflag.Flag, n *yaml.Node) error {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
 		return fmt.Errorf("the value is missing")
 	case isGarbledPath(f, n):
-		return fmt.Errorf("found a control character: %s", yamlfile.BackslashAdvice)
+		return errmsg.New(nil, remedy.Say(yamlfile.BackslashAdvice), "found a control character")
 	case n.Kind == yaml.ScalarNode:
 		return setText(cmd, f, n.Value)
 	case list && n.Kind == yaml.SequenceNode:

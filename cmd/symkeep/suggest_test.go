@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"symkeep/internal/errmsg"
 )
 
 func allCommands(c *cobra.Command) []*cobra.Command {
@@ -30,7 +32,7 @@ func TestSuggestionsDestroyNothing(t *testing.T) {
 				continue
 			}
 			err := group.RunE(group, []string{typed.Name()})
-			for _, match := range quoted.FindAllStringSubmatch(err.Error(), -1) {
+			for _, match := range quoted.FindAllStringSubmatch(errmsg.Line(err), -1) {
 				c, _, _ := root.Find(strings.Fields(match[1])[1:])
 				suggested++
 				if c.Parent() != group && c.Flags().Lookup("yes") != nil && !slices.Contains(adding, match[1]) {

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An AcceptRequest is the body of POST /api/v1/releases/accept. It waives gaps (missing symbols) that a release check reports, either by
@@ -83,8 +84,8 @@ func (c *Client) AcceptGaps(ctx context.Context, q AcceptRequest) (Acceptances, 
 		files += len(g.Paths)
 	}
 	if files > catalog.MaxAcceptances { // fail before the first batch is stored
-		return Acceptances{}, errmsg.Errorf(catalog.ErrConflict, "cannot accept %d files, the limit is %d: accept their directories instead",
-			files, catalog.MaxAcceptances)
+		return Acceptances{}, errmsg.New(catalog.ErrConflict, remedy.Say("accept their directories instead"),
+			"cannot accept %d files, the limit is %d", files, catalog.MaxAcceptances)
 	}
 	var all Acceptances
 	for _, batch := range gapBatches(q.Gaps) {

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // BlobsRequest is POST /api/v1/blobs: what the cluster knows of blobs.
@@ -71,7 +72,7 @@ func (c *Client) stream(ctx context.Context, path string) (io.ReadCloser, int64,
 	}
 	if resp.ContentLength < 0 {
 		resp.Body.Close()
-		return nil, 0, errmsg.Errorf(catalog.ErrUnavailable, "%s%s: the response has no Content-Length; check whether a proxy removes it", c.base, path)
+		return nil, 0, errmsg.New(catalog.ErrUnavailable, remedy.Say("check whether a proxy removes it"), "%s%s: the response has no Content-Length", c.base, path)
 	}
 	return resp.Body, resp.ContentLength, nil
 }

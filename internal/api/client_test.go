@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/fulltest"
 )
 
@@ -120,7 +121,7 @@ func TestWrongServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = c.Cluster(t.Context())
-		if err == nil || tt.err != nil && !errors.Is(err, tt.err) || errors.Is(err, api.ErrWrongServer) && errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), tt.text) {
+		if err == nil || tt.err != nil && !errors.Is(err, tt.err) || errors.Is(err, api.ErrWrongServer) && errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(errmsg.Line(err), tt.text) {
 			t.Errorf("Cluster at %s = %v, want %v with %q", tt.url, err, tt.err, tt.text)
 		}
 		c.Close()
@@ -136,7 +137,7 @@ func TestProxyLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.Cluster(t.Context()); err == nil || !strings.Contains(err.Error(), "client_max_body_size") {
+	if _, err := c.Cluster(t.Context()); err == nil || !strings.Contains(errmsg.Line(err), "client_max_body_size") {
 		t.Errorf("an answer 413 without a node = %v, want what to do", err)
 	}
 }
@@ -164,7 +165,7 @@ func TestSameFailure(t *testing.T) {
 	if took := time.Since(begun); fulltest.TooSlow(took, time.Second) {
 		t.Errorf("two resets were told after %s, want no wait to see what the server is", took)
 	}
-	if first == nil || second == nil || first.Error() != second.Error() || !strings.Contains(first.Error(), ": read tcp "+s.Listener.Addr().String()+": read: connection reset by peer;") {
+	if first == nil || second == nil || errmsg.Line(first) != errmsg.Line(second) || !strings.Contains(errmsg.Line(first), ": read tcp "+s.Listener.Addr().String()+": read: connection reset by peer;") {
 		t.Errorf("a reset is told as %v, then as %v, want both times the server's end alone", first, second)
 	}
 }

@@ -1,21 +1,24 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
 // This file explains why a request got no response, and chooses the most likely remedy. All commands get their advice from here.
 
 const (
+	adviceServer   = "check the --server address"
 	adviceAddress  = "check the --server address and make sure that the node is running"
 	adviceRunning  = "make sure that the node is running"
 	adviceHostName = "check the host name in the --server address"
@@ -28,60 +31,65 @@ const (
 var ErrWrongPort = errors.New("this is not an HTTP port")
 
 // Unreachable adds advice to the error of a server that did not respond in time. The result wraps catalog.ErrUnavailable.
-func Unreachable(cause error) error { return &unreachable{cause, adviceAddress} }
+func Unreachable(cause error) error { return &unreachable{cause, remedy.Say(adviceAddress)} }
 
 // sendError explains why a request got no response.
 func (c *caller) sendError(req *http.Request, err error) error {
 	if ctxErr := req.Context().Err(); ctxErr != nil {
 		return ctxErr
 	}
-	server := c.base + c.through(req)
+	explained := c.explainSend(err)
+	through, bypass := c.through(req)
+	return errmsg.New(nil, either(errmsg.RemedyOf(explained), bypass), "%s: %w", c.base+through, explained)
+}
+
+func (c *caller) explainSend(err error) error {
 	if errors.Is(err, ErrRefused) {
-		return fmt.Errorf("%s: %w", server, errors.Unwrap(err))
+		return errors.Unwrap(err)
 	}
 	if !c.typed {
-		return fmt.Errorf("%s: %w", server, &unreachable{cause: err})
+		return &unreachable{cause: err}
 	}
-	switch text := refusedTLS(err); {
-	case text != "":
-		return misaddressed(server + ": " + text)
+	switch refused := refusedTLS(err); {
+	case refused != nil:
+		return refused
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return misaddressed(server + ": this port does not use HTTPS; use http://")
+		return errmsg.New(ErrWrongServer, remedy.Say("use http://"), "this port does not use HTTPS")
 	case speaksOther(err):
-		return c.wrongServer()
+		return ErrWrongServer
 	case isOtherPort(err) && !c.reachedNode.Load():
-		return fmt.Errorf("%s: %w", server, &unreachable{ErrWrongPort, advicePort})
+		return &unreachable{ErrWrongPort, remedy.Say(advicePort)}
 	case isHungUp(err) && c.reachedNode.Load():
-		return fmt.Errorf("%s: the connection closed without a response: %w", server, &unreachable{err, adviceRunning})
+		return fmt.Errorf("the connection closed without a response: %w", &unreachable{err, remedy.Say(adviceRunning)})
 	case isHungUp(err):
-		return fmt.Errorf("%s: no response: %w", server, &unreachable{err, c.remedy(err)})
+		return fmt.Errorf("no response: %w", &unreachable{err, c.remedy(err)})
 	}
-	return fmt.Errorf("%s: %w", server, &unreachable{err, c.remedy(err)})
+	return &unreachable{err, c.remedy(err)}
 }
 
 // remedy returns the advice for a connection that failed.
-func (c *caller) remedy(err error) string {
+func (c *caller) remedy(err error) remedy.Remedy {
 	var op *net.OpError
 	errors.As(err, &op)
 	switch {
 	case op != nil && op.Op == "proxyconnect":
-		return "" // through gives the advice
+		return remedy.Remedy{} // through gives the advice
 	case c.reachedNode.Load():
-		return adviceRunning
+		return remedy.Say(adviceRunning)
 	case errors.As(err, new(*net.DNSError)):
-		return adviceHostName
+		return remedy.Say(adviceHostName)
 	case op != nil && op.Op == "dial" && op.Timeout():
-		return adviceFirewall
+		return remedy.Say(adviceFirewall)
 	case isHungUp(err):
-		return "check the --server address, which needs the node's HTTP port (8480 by default)"
+		return remedy.Say("check the --server address, which needs the node's HTTP port (8480 by default)")
 	}
-	return adviceAddress
+	return remedy.Say(adviceAddress)
 }
 
 // unreachable marks a failure below HTTP: it is both its cause and catalog.ErrUnavailable.
 type unreachable struct {
 	cause  error
-	advice string // may be empty
+	advice remedy.Remedy
 }
 
 // from is the client's end of a connection, with another port each time: who waits for a
@@ -93,17 +101,14 @@ func (u *unreachable) Error() string {
 	if request := (*url.Error)(nil); errors.As(cause, &request) {
 		cause = request.Err // without the URL, which is said before
 	}
-	text := from().ReplaceAllString(cause.Error(), "")
-	if u.advice == "" {
-		return text
-	}
-	return text + "; " + u.advice
+	return from().ReplaceAllString(cause.Error(), "")
 }
+
+func (u *unreachable) Advice() remedy.Remedy { return u.advice }
 
 func (u *unreachable) Unwrap() []error { return []error{u.cause, catalog.ErrUnavailable} }
 
-// JoinErrors combines the errors of several servers in one line, and gives advice that they share only once. It returns nil if there
-// are none.
+// JoinErrors combines the errors of several servers in one line, with one remedy. It returns nil if there are none.
 func JoinErrors(errs []error) error {
 	if len(errs) == 0 {
 		return nil
@@ -115,22 +120,22 @@ type serverErrors []error
 
 func (errs serverErrors) Error() string {
 	var texts []string
-	for i, err := range errs {
-		text, advice := err.Error(), adviceOf(err)
-		isRepeated := slices.ContainsFunc(errs[i+1:], func(later error) bool { return adviceOf(later) == advice })
-		if advice != "" && isRepeated {
-			text = strings.TrimSuffix(text, "; "+advice)
-		}
-		texts = append(texts, text)
+	for _, err := range errs {
+		texts = append(texts, err.Error())
 	}
 	return strings.Join(texts, "; ")
 }
 
 func (errs serverErrors) Unwrap() []error { return errs }
 
-func adviceOf(err error) string {
-	if u, ok := errors.AsType[*unreachable](err); ok {
-		return u.advice
+// Advice prefers the remedy for a server that needs action to that for one that may come back.
+func (errs serverErrors) Advice() (first remedy.Remedy) {
+	for _, err := range errs {
+		r := errmsg.RemedyOf(err)
+		if !r.IsZero() && !errors.Is(err, catalog.ErrUnavailable) {
+			return r
+		}
+		first = cmp.Or(first, r)
 	}
-	return ""
+	return first
 }

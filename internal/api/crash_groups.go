@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -168,4 +169,24 @@ type GroupedCrash struct {
 type UnreadFile struct {
 	File    string `json:"file"`    // its name
 	Problem string `json:"problem"` // why it could not be read
+}
+
+// A FileError is an error about one file. Its text starts with the name, which a list of files omits with WithoutFile.
+type FileError struct {
+	File string
+	Err  error
+}
+
+// Error returns the name and the text of Err.
+func (e *FileError) Error() string { return e.File + ": " + e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *FileError) Unwrap() error { return e.Err }
+
+// WithoutFile returns the cause of a FileError, or any other error unchanged.
+func WithoutFile(err error) error {
+	if e, ok := errors.AsType[*FileError](err); ok {
+		return e.Err
+	}
+	return err
 }

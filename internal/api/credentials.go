@@ -43,7 +43,7 @@ func (c *Client) CheckPrivate() error {
 		return err
 	}
 	if u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()) {
-		return errmsg.Errorf(catalog.ErrInvalid, "%s: tokens are only sent over HTTPS, so that they cannot be intercepted; use https://%s", c.base, u.Host)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("use https://%s", u.Host), "%s: tokens are only sent over HTTPS, so that they cannot be intercepted", c.base)
 	}
 	return nil
 }

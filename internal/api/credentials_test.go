@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // TestToken checks that requests contain the token, also together with a password for a proxy, and that texts
@@ -48,7 +49,7 @@ func TestToken(t *testing.T) {
 		}
 		told := ask()
 		for _, err := range told {
-			if !errors.Is(err, api.ErrRefused) || strings.Count(err.Error(), "SYMKEEP_TOKEN") != 1 {
+			if !errors.Is(err, api.ErrRefused) || strings.Count(errmsg.Line(err), "SYMKEEP_TOKEN") != 1 {
 				t.Errorf("a refusal = %v, want ErrRefused that names SYMKEEP_TOKEN once", err)
 			}
 		}
@@ -78,10 +79,10 @@ func TestUseToken(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = c.UseToken(tt.secret)
-		if (tt.want == "") != (err == nil) || err != nil && (!errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want)) {
+		if (tt.want == "") != (err == nil) || err != nil && (!errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want)) {
 			t.Errorf("UseToken at %s = %v, want %q", tt.url, err, tt.want)
 		}
-		if err != nil && (strings.Contains(err.Error(), good[4:20]) || strings.Contains(err.Error(), "s3cret")) {
+		if err != nil && (strings.Contains(errmsg.Line(err), good[4:20]) || strings.Contains(errmsg.Line(err), "s3cret")) {
 			t.Errorf("error quotes a secret: %v", err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
@@ -52,19 +51,20 @@ var ErrRefused = errors.New("refused: authentication or permission")
 
 // ErrWrongServer says that what answers at the URL of a Client is no symkeep server, or not
 // in this way: there is no use in asking again.
-var ErrWrongServer = errors.New("check the --server address")
+var ErrWrongServer = errmsg.New(nil, remedy.Say(adviceServer), "this is not a symkeep server")
 
 // IsUnknownRoute reports whether a node has responded that it has no route for a request. A Client turns this into ErrWrongServer.
 func IsUnknownRoute(err error) bool {
-	return errors.Is(err, catalog.ErrNotFound) && strings.Contains(err.Error(), "no such route")
+	return errors.Is(err, catalog.ErrNotFound) && catalog.SaysNoSuchRoute(err.Error())
 }
 
 // ErrElsewhere says that another process runs as the node that asks, on a data directory of
 // which one is a copy. It wraps catalog.ErrConflict.
-var ErrElsewhere = errmsg.Errorf(catalog.ErrConflict, "keep one of them, and start the other with an empty data directory")
+var ErrElsewhere = errmsg.New(catalog.ErrConflict, remedy.Say("keep one of them, and start the other with an empty data directory"),
+	"two processes run as the same node")
 
 // ErrLost says that no member of the cluster has a copy of a blob any more. No retry helps.
-var ErrLost = errors.New("all replicas of the file are lost; push it again")
+var ErrLost = errmsg.New(nil, remedy.Say("push it again"), "all replicas of the file are lost")
 
 // ErrNotLeader says that the asked node does not lead; the sender picks another.
 var ErrNotLeader = errors.New("not the leader")

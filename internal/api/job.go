@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -99,7 +100,7 @@ func (c *caller) exchange(ctx context.Context, job JobToken) error {
 	case err != nil:
 		return errmsg.Errorf(ErrRefused, "%w", err)
 	case u.Scheme != "https" && !catalog.IsLoopback(u.Hostname()):
-		return errmsg.Errorf(ErrRefused, "its token is only sent over HTTPS, so that it cannot be intercepted; use https://%s", u.Host)
+		return errmsg.New(ErrRefused, remedy.Say("use https://%s", u.Host), "its token is only sent over HTTPS, so that it cannot be intercepted")
 	}
 	var out ExchangeResponse
 	if _, err := c.call(ctx, "POST", exchangePath, ExchangeRequest{IDToken: token}, &out); err != nil {

@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A door is a server that requires a token, and exchanges the tokens of CI jobs.
@@ -160,7 +161,7 @@ func TestJobLoginRefused(t *testing.T) {
 			}
 		}
 		err = c.Retry(tt.ctx, "p")
-		if !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.text) {
+		if !errors.Is(err, tt.want) || !strings.Contains(errmsg.Line(err), tt.text) {
 			t.Errorf("%s: %v, want %q and %v", tt.name, err, tt.text, tt.want)
 		}
 		c.Close()

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // This file has the server and the client of the socket in the data directory of a node. A user who can open the socket
@@ -49,11 +50,11 @@ func explainLocal(dataDir string, err error) error {
 	_, idErr := os.Stat(filepath.Join(dataDir, "node-id"))
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return errmsg.Errorf(ErrRefused, "data directory %s: %s", dataDir, localUsers)
+		return errmsg.New(ErrRefused, remedy.Say(becomeAdmin), "data directory %s: only its owner and %s have access", dataDir, localAdmins)
 	case errors.Is(idErr, fs.ErrNotExist):
-		return errmsg.Errorf(catalog.ErrNotFound, "data directory %s: no node data found; use the same --data-dir as for `symkeep node`", dataDir)
+		return errmsg.New(catalog.ErrNotFound, remedy.Say("use the same --data-dir as for `symkeep node`"), "data directory %s: no node data found", dataDir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s: its node is not running; start the node first", dataDir)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("start the node first"), "data directory %s: its node is not running", dataDir)
 	}
 	return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s: %v", dataDir, err)
 }

@@ -17,7 +17,7 @@ const (
 	// maxSocketPath bounds the path of a socket. macOS allows 104 bytes, and Linux 108.
 	maxSocketPath = 100
 
-	localUsers = "only its owner and root have access; run the command with sudo"
+	localAdmins, becomeAdmin = "root", "run the command with sudo"
 )
 
 func listenLocal(dir string) (net.Listener, error) {

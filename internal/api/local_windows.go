@@ -25,7 +25,7 @@ import (
 // port of a stopped node.
 const localFile = "local.addr"
 
-const localUsers = "only its owner and administrators have access; run the command as administrator"
+const localAdmins, becomeAdmin = "administrators", "run the command as administrator"
 
 func listenLocal(dir string) (net.Listener, error) {
 	private, err := acl.Private()

@@ -153,7 +153,7 @@ type PackagesPage struct {
 	// TotalIsPartial means that the search was stopped, so that more packages may match.
 	TotalIsPartial bool `json:"total_is_partial,omitempty"`
 
-	// DeletedSince repeats this filter of the query, so that a client notices if an older server ignores it.
+	// DeletedSince repeats this filter of the query, because the CLI of the previous release expects that.
 	DeletedSince time.Time `json:"deleted_since,omitzero"`
 
 	// KnowsFilters is set if the query HasNewFilters, because the CLI of the previous release expects that.

@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // ErrNoSession rejects a request about personal tokens from any other kind of login.
-var ErrNoSession = errmsg.Errorf(ErrRefused, "to manage your own tokens, log in to the web interface with single sign-on, and open the Connect page")
+var ErrNoSession = errmsg.New(ErrRefused, remedy.Say("log in to the web interface with single sign-on, and open the Connect page"),
+	"personal tokens can only be managed in a single sign-on session")
 
 // PersonalTokens is the response to GET /api/v1/personal-tokens.
 type PersonalTokens struct {

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Change is an operation on packages.
@@ -75,7 +76,7 @@ func (r PlanRequest) Validate() error {
 	}
 	switch {
 	case len(r.Packages) == 0 && !r.Query.Narrows():
-		return errmsg.Errorf(catalog.ErrInvalid, "this would select every package; specify package IDs or a filter, such as a product")
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("specify package IDs or a filter, such as a product"), "this would select every package")
 	case len(r.Packages) > MaxPlannedIDs:
 		return errmsg.Errorf(catalog.ErrInvalid, "too many package IDs (%d); the limit is %d", len(r.Packages), MaxPlannedIDs)
 	case r.Listed < 0:
@@ -110,7 +111,7 @@ type PackagesPlan struct {
 
 	Overridden []Protection `json:"overridden,omitempty"` // packages that pinned releases lose, because they were unpinned and named by ID
 
-	// BuiltBefore repeats this filter of the query, so that a client notices if a former version ignores it.
+	// BuiltBefore repeats this filter of the query, because the CLI of the previous release expects that.
 	BuiltBefore time.Time `json:"built_before,omitzero"`
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // This file tells what proxies have to do with a failure: those before a node, and those that
@@ -18,35 +20,43 @@ func Proxied(hasHeader func(name string) bool) bool {
 	return slices.ContainsFunc([]string{"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Real-Ip", "Forwarded", "Via"}, hasHeader)
 }
 
-// advice says what to do about the status of an answer that no node gave.
-func (c *caller) advice(status int) string {
+// explainStatus says why a response that no node gave has its status, and what to do about it.
+func (c *caller) explainStatus(status int) (why string, r remedy.Remedy) {
 	switch status {
 	case http.StatusUnauthorized:
-		return ": a reverse proxy requires authentication; add the username and password to --server, as in https://user:password@symbols"
+		return "a reverse proxy requires authentication", remedy.Say("add the username and password to --server, as in https://user:password@symbols")
 	case http.StatusForbidden:
-		return ": a reverse proxy denied access"
+		return "a reverse proxy denied access", r
 	case http.StatusProxyAuthRequired:
-		return ": add the username and password to HTTP_PROXY"
+		return "the proxy requires authentication", remedy.Say("add the username and password to HTTP_PROXY")
 	case http.StatusRequestEntityTooLarge:
-		return ": a reverse proxy limits the upload size; remove the limit (client_max_body_size 0 in nginx)"
+		return "a reverse proxy limits the upload size", remedy.Say("remove the limit (client_max_body_size 0 in nginx)")
 	}
 	if c.reachedNode.Load() {
-		return ": this response came from a proxy, not from the node"
+		return "this response came from a proxy, not from the node", r
 	}
-	return ": this is not a symkeep server, or the response came from a proxy; check the --server address"
+	return "this is not a symkeep server, or the response came from a proxy", remedy.Say(adviceServer)
 }
 
-// through names the proxy of the environment that a request takes, if there is one: nobody
+// through names the proxy of the environment that a request takes, if there is one, and says how to bypass it: nobody
 // looks for it in a build job that cannot reach a server of the same network.
-func (c *caller) through(req *http.Request) string {
+func (c *caller) through(req *http.Request) (text string, bypass remedy.Remedy) {
 	if !c.typed {
-		return ""
+		return "", bypass
 	}
 	proxy, err := http.ProxyFromEnvironment(req)
 	if proxy == nil || err != nil {
-		return ""
+		return "", bypass
 	}
-	return fmt.Sprintf(" (through the proxy %s; set NO_PROXY=%s to connect directly)", proxy.Host, req.URL.Hostname())
+	return fmt.Sprintf(" (through the proxy %s)", proxy.Host), remedy.Say("set NO_PROXY=%s to connect directly", req.URL.Hostname())
+}
+
+// either offers to bypass a proxy in addition to another remedy. Both may be zero.
+func either(r, bypass remedy.Remedy) remedy.Remedy {
+	if r.IsZero() || bypass.IsZero() {
+		return cmp.Or(r, bypass)
+	}
+	return remedy.Say("%s, or %s", r, bypass)
 }
 
 // checkTunnel is the OnProxyConnectResponse of clients. A proxy that refuses to connect to a server

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/upstream"
 )
 
@@ -123,7 +124,8 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 	case hasStatus(err, http.StatusNotFound):
 		return nil, fmt.Errorf("%s: %w", path, &e.miss.MissError)
 	case hasStatus(err, http.StatusUnauthorized):
-		return nil, errmsg.Errorf(ErrRefused, "%s: the token is missing, invalid or expired: run `symkeep login`, or set SYMKEEP_TOKEN or --token-file", c.base)
+		return nil, errmsg.New(ErrRefused, remedy.Say("run `symkeep login`, or set SYMKEEP_TOKEN or --token-file"),
+			"%s: the token is missing, invalid or expired", c.base)
 	}
 	return resp, err
 }

@@ -133,7 +133,8 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	e.Node = cmp.Or(e.Node, resp.Header.Get(HeaderNode))
 	switch {
 	case resp.Header.Get(HeaderNode) == "":
-		e.Reword(cmp.Or(e.Text, e.Message)+c.through(req), e.Remedy)
+		through, bypass := c.through(req)
+		e.Reword(e.Text+through, either(e.Remedy, bypass))
 	case e.Code == CodeRefused && c.typed && !strings.HasSuffix(req.URL.Path, exchangePath): // that says what is wrong with the CI job
 		c.explainRefusal(e)
 	case c.typed && IsUnknownRoute(e): // a caller would think that the object of its request does not exist
@@ -165,9 +166,10 @@ func (c *caller) readError(resp *http.Response) *Error {
 			text = ""
 		}
 		u := resp.Request.URL
-		e.Message = strings.TrimSpace(fmt.Sprintf("%s://%s%s: returned %s %s", u.Scheme, u.Host, u.Path, resp.Status, text))
+		e.Reword(strings.TrimSpace(fmt.Sprintf("%s://%s%s: returned %s %s", u.Scheme, u.Host, u.Path, resp.Status, text)), remedy.Remedy{})
 		if resp.Header.Get(HeaderNode) == "" && e.Code != CodeUnavailable {
-			e.Message += c.advice(resp.StatusCode)
+			why, r := c.explainStatus(resp.StatusCode)
+			e.Reword(e.Text+": "+why, r)
 			switch resp.StatusCode {
 			case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented:
 				if c.typed { // a peer is a node, whoever answers
@@ -179,10 +181,11 @@ func (c *caller) readError(resp *http.Response) *Error {
 		}
 	}
 	if e.Code == CodeWrongServer && c.typed && wantsHTTPS(resp, b) {
-		e.Message = c.base + ": this port requires HTTPS; use https://"
+		e.Reword(c.base+": this port requires HTTPS", remedy.Say("use https://"))
 	}
 	if to := resp.Header.Get("Location"); resp.StatusCode < 400 && to != "" {
-		e.Code, e.Message = CodeWrongServer, fmt.Sprintf("the server returned %s and redirects to %.200s; use that address for --server", resp.Status, to)
+		e.Code = CodeWrongServer
+		e.Reword(fmt.Sprintf("the server returned %s and redirects to %.200s", resp.Status, to), remedy.Say("use that address for --server"))
 	}
 	e.Status, e.miss = resp.StatusCode, readMissHeaders(resp.Header)
 	return e

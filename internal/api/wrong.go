@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,6 +13,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -26,15 +27,8 @@ func (c *caller) wrongServer() error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%s is not a symkeep server; %w", u.Host, ErrWrongServer)
+	return errmsg.Errorf(ErrWrongServer, "%s is not a symkeep server", u.Host)
 }
-
-// misaddressed is an ErrWrongServer whose text has more specific advice.
-type misaddressed string
-
-func (m misaddressed) Error() string { return string(m) }
-
-func (m misaddressed) Unwrap() error { return ErrWrongServer }
 
 // isStrange reports whether a successful answer that cannot be decoded comes from another kind of
 // server: no node has signed it, and it was not cut off.
@@ -53,27 +47,27 @@ func (c *Client) belongs(h http.Header, cluster catalog.ClusterID) error {
 	return nil
 }
 
-// refusedTLS says why a node and this machine cannot use https. It is empty for other errors.
-func refusedTLS(err error) string {
-	var certificate *tls.CertificateVerificationError
-	switch {
-	case errors.As(err, &certificate):
-		text := fmt.Sprintf("its certificate is not trusted: %v", certificate.Err)
-		if errors.As(certificate.Err, new(x509.UnknownAuthorityError)) {
-			text += "; to trust it, run `symkeep login URL` or pass the CA certificate with --ca (security/ca.crt in a node's data directory)"
-		}
-		var mismatch x509.HostnameError
-		if !errors.As(certificate.Err, &mismatch) {
-			return text
-		}
-		if net.ParseIP(mismatch.Host) != nil {
-			return text + "; use a hostname instead of the IP address, or, if the nodes use their built-in certificate, start them with --host-name " + mismatch.Host
-		}
-		return text + "; " + adviceHostName
-	case strings.Contains(err.Error(), "tls: unrecognized name"): // net/http has no type for an alert
-		return "it has no certificate for HTTPS; use http://, or start the node with --tls-cert"
+// refusedTLS returns an ErrWrongServer that says why a node and this machine cannot use https, or nil for other errors.
+func refusedTLS(err error) error {
+	if certificate, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return errmsg.New(ErrWrongServer, certificateRemedy(certificate.Err), "its certificate is not trusted: %v", certificate.Err)
 	}
-	return ""
+	if strings.Contains(err.Error(), "tls: unrecognized name") { // net/http has no type for an alert
+		return errmsg.New(ErrWrongServer, remedy.Say("use http://, or start the node with --tls-cert"), "it has no certificate for HTTPS")
+	}
+	return nil
+}
+
+func certificateRemedy(err error) remedy.Remedy {
+	switch mismatch, isMismatch := errors.AsType[x509.HostnameError](err); {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return remedy.Say("to trust it, run `symkeep login URL` or pass the CA certificate with --ca (security/ca.crt in a node's data directory)")
+	case isMismatch && net.ParseIP(mismatch.Host) != nil:
+		return remedy.Say("use a hostname instead of the IP address, or, if the nodes use their built-in certificate, start them with --host-name %s", mismatch.Host)
+	case isMismatch:
+		return remedy.Say(adviceHostName)
+	}
+	return remedy.Remedy{}
 }
 
 // speaksOther reports whether a server answered in another protocol than its URL names. The

@@ -2,10 +2,11 @@ package validate
 
 import (
 	"errors"
-
 	"fmt"
+	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 )
 
@@ -37,9 +38,13 @@ func (s *subject) addArchive(code, what string) {
 		s.addAs(sev, code, 0, "%s (%s)", what, formatNames[s.Format])
 		return
 	}
-	if errors.As(s.Archive, new(*container.LimitError)) {
-		s.addWithAdvice(sev, code, 0, fmt.Sprintf("%s (%s): %v", what, formatNames[s.Format], s.Archive), adviceOnLimit)
-		return
+	text := fmt.Sprintf("%s (%s): %v", what, formatNames[s.Format], s.Archive)
+	switch r := errmsg.RemedyOf(s.Archive); {
+	case !r.IsZero() && !s.ignored:
+		s.addWithAdvice(sev, code, 0, text, strings.ToUpper(r.Text[:1])+r.Text[1:])
+	case errors.As(s.Archive, new(*container.LimitError)):
+		s.addWithAdvice(sev, code, 0, text, adviceOnLimit)
+	default:
+		s.addAs(sev, code, 0, "%s", text)
 	}
-	s.addAs(sev, code, 0, "%s (%s): %v", what, formatNames[s.Format], s.Archive)
 }

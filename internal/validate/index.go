@@ -124,7 +124,7 @@ func clientKeys(clientKey string) (assigned symid.Key, own []symid.Key, err erro
 	}
 	lookup, err := symid.ParseLookup(strings.Join(parts, "/"))
 	if err != nil {
-		return symid.Key{}, nil, errors.New("debuggers never request this path; use the form name/id/name, such as app.dll/5A5A5A5A12000/app.dll")
+		return symid.Key{}, nil, errors.New("debuggers never request this path, expected the form name/id/name, such as app.dll/5A5A5A5A12000/app.dll")
 	}
 	for _, k := range lookup.Keys {
 		if k.Kind == symid.KindStore && k.Artifact == symid.Executable {

@@ -1,13 +1,13 @@
 package validate
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // codeMore counts findings that are not listed. It is no check, and no policy.
@@ -52,19 +52,21 @@ func codesOf(texts []string) []string {
 // what is fixed, and what Policy.Validate refuses. The error names every bad code
 // and wraps catalog.ErrInvalid.
 func CheckPolicy(p catalog.Policy) error {
-	var errs []error
+	var problems []string
+	var hint remedy.Remedy
 	for _, code := range slices.Concat(p.Allow, p.Deny) {
 		if codeByID[code] == nil || code == codeMore {
-			errs = append(errs, fmt.Errorf("unknown finding code %.80q; run `symkeep findings` to list the codes", code))
+			problems = append(problems, fmt.Sprintf("unknown finding code %.80q", code))
+			hint = remedy.Say("run `symkeep findings` to list the codes")
 		}
 	}
 	for _, code := range p.Allow {
 		if why := whyFixed(code); why != "" {
-			errs = append(errs, fmt.Errorf("%s cannot be allowed: %s", code, why))
+			problems = append(problems, code+" cannot be allowed: "+why)
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return errmsg.Errorf(catalog.ErrInvalid, "policy: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	if problems != nil {
+		return errmsg.New(catalog.ErrInvalid, hint, "policy: %s", strings.Join(problems, "; "))
 	}
 	return p.Validate()
 }

@@ -41,7 +41,7 @@ func identifyBreakpad(r io.ReaderAt, size int64, name string) Identity {
 
 func checkBreakpad(s *subject) {
 	if _, err := breakpad.ReadHead(s.in, s.size); errors.Is(err, breakpad.ErrEncoding) { // no other line can be read, either
-		s.add("SYM-MODULE", 0, "%s", strings.TrimSuffix(errorText(err, breakpad.ErrModule), ": "+breakpad.ErrEncoding.Error()))
+		s.add("SYM-MODULE", 0, "%s", err)
 		return
 	}
 	bad, records := 0, &symRecords{}
@@ -102,7 +102,7 @@ func rankOfRecords(f breakpad.Facts) int {
 // checkModule is SYM-MODULE and SYM-ID.
 func (s *subject) checkModule(facts breakpad.Facts) {
 	if facts.ModuleErr != nil {
-		s.add("SYM-MODULE", 0, "%s", errorText(facts.ModuleErr, breakpad.ErrModule))
+		s.add("SYM-MODULE", 0, "%s", facts.ModuleErr)
 		return
 	}
 	m := facts.Module
@@ -111,7 +111,7 @@ func (s *subject) checkModule(facts breakpad.Facts) {
 	}
 	debug, err := m.DebugID()
 	if err != nil {
-		s.add("SYM-ID", 0, "%s", errorText(err, breakpad.ErrID))
+		s.add("SYM-ID", 0, "%s", err)
 		return
 	}
 	if m.NoAge() {
@@ -160,12 +160,4 @@ func (s *subject) checkSymPath(name string, debug symid.DebugID) {
 	if inPath != debug || symid.Fold(parts[0]) != symid.Fold(name) || symid.Fold(parts[2]) != stem {
 		s.add("SYM-NAME", 0, "its path ends in %s, but its MODULE record corresponds to %s/%s/%s.sym", strings.Join(parts, "/"), name, debug, symid.SymStem(name))
 	}
-}
-
-// errorText is the text of err without that of the kind it ends in.
-func errorText(err, kind error) string {
-	if errors.Is(err, kind) {
-		return strings.TrimSuffix(err.Error(), ": "+kind.Error())
-	}
-	return err.Error()
 }

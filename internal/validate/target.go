@@ -1,7 +1,7 @@
 package validate
 
 import (
-	"strings"
+	"cmp"
 
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/pe"
@@ -52,6 +52,19 @@ func (s *subject) target() target {
 		return f.target
 	}
 	return targetApplication
+}
+
+// Advice to link with a build ID.
+const (
+	uniqueIDAdvice = "Give each build a unique ID: use a new timestamp or /Brepro for PE, or --build-id=sha1 for ELF"
+	noIDAdvice     = "Link your own binaries with -Wl,--build-id (Go: -ldflags=-B=gobuildid)"
+	idSizeAdvice   = "Link with -Wl,--build-id=sha1"
+	zeroIDAdvice   = "Link your own binaries with -Wl,--build-id=sha1"
+)
+
+// withoutLinkerScript has the advice of the codes with linkerScriptAdvice for a file that is not firmware.
+var withoutLinkerScript = map[string]string{
+	"GEN-SAME-ID": uniqueIDAdvice, "ELF-NOID": noIDAdvice + thirdPartyAdvice, "ELF-ID-SIZE": idSizeAdvice, "ELF-ID0": zeroIDAdvice + thirdPartyAdvice,
 }
 
 // linkerScriptAdvice follows all advice to link with a build ID. GNU ld places a note that the script doesn't mention in front of the code.
@@ -106,5 +119,5 @@ func (s *subject) advice(code string) string {
 	if t == targetBareMetal || t == targetStabs {
 		return codeByID[code].Advice
 	}
-	return strings.Replace(codeByID[code].Advice, linkerScriptAdvice, "", 1)
+	return cmp.Or(withoutLinkerScript[code], codeByID[code].Advice)
 }

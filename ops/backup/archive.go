@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/symfile"
 	backupfile "symkeep/raftfsm/backup"
@@ -26,7 +27,7 @@ func readBackups(ctx context.Context, file string) (all []catalogCopy, err error
 		return err
 	})
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("this file is not a symkeep backup and does not contain one: %w", backupfile.ErrUnusable)
+		err = errmsg.Errorf(backupfile.ErrUnusable, "this file is not a symkeep backup and does not contain one")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)

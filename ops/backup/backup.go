@@ -13,7 +13,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
 )
@@ -87,7 +89,7 @@ func (b *blobsChoice) flags(f *pflag.FlagSet, dirUsage, catalogOnlyUsage string)
 func (b blobsChoice) dirFor(file string) (string, error) {
 	switch {
 	case b.catalogOnly && b.dir != "":
-		return "", ops.Usage("--catalog-only cannot be combined with --blobs: pass one or the other")
+		return "", errmsg.New(ops.ErrUsage, remedy.Say("pass one or the other"), "--catalog-only cannot be combined with --blobs")
 	case b.catalogOnly:
 		return "", nil
 	}

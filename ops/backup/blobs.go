@@ -142,7 +142,7 @@ func (k *keeper) one(ctx context.Context, b backupfile.Blob) error {
 		k.out.lose(b.Digest)
 	}
 	if err != nil && len(k.clients) > 0 && !errors.Is(err, api.ErrLost) {
-		fmt.Fprintf(k.env.Stderr, "blob %s: %s\n", b.Digest, render.Clean(err.Error()))
+		k.env.PrintError("", fmt.Errorf("blob %s: %w", b.Digest, err))
 	}
 	if now := k.env.Now(); now.Sub(k.told) >= progressEvery {
 		k.told = now

@@ -41,7 +41,7 @@ func (r *run) checkReplicas(ctx context.Context) (unchecked []string, err error)
 		unchecked = append(unchecked, render.Count(unreachable, "blob")+" stored only on nodes that did not respond; see `symkeep cluster status`")
 	}
 	if inBucket > 0 {
-		unchecked = append(unchecked, render.Count(inBucket, "blob")+" stored only in the bucket; run `symkeep bucket compare --all`")
+		unchecked = append(unchecked, render.Count(inBucket, "blob")+" stored only in the backup location; run `symkeep bucket compare --all`")
 	}
 	return unchecked, nil
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/sys/localpath"
 	backupfile "symkeep/raftfsm/backup"
@@ -22,7 +23,7 @@ type savedFile struct {
 	bytes int64
 }
 
-var errNoBackup = fmt.Errorf("not a symkeep backup: %w", backupfile.ErrUnusable)
+var errNoBackup = errmsg.Errorf(backupfile.ErrUnusable, "not a symkeep backup")
 
 // readHeader reads the header of a backup file, which may be compressed. For any other file, the error wraps errNoBackup.
 func readHeader(ctx context.Context, path string) (savedFile, error) {

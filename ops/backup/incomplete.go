@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lazyre"
 	backupfile "symkeep/raftfsm/backup"
@@ -44,7 +46,7 @@ func missingBlobs(f savedFile) (missing int, err error) {
 		return 0, err
 	}
 	if _, err := fmt.Sscanf(string(text), "%d", &missing); err != nil {
-		return 0, fmt.Errorf("%s is corrupt: check %s with `symkeep backup verify --blobs`, then delete the note", path, f.path)
+		return 0, errmsg.New(nil, remedy.Say("check %s with `symkeep backup verify --blobs`, then delete the note", f.path), "%s is corrupt", path)
 	}
 	return missing, nil
 }

@@ -14,7 +14,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/store/bucket/source"
@@ -27,8 +29,8 @@ func listCommand(env ops.Env) *cobra.Command {
 	var req api.RestoreRequest
 	c := &cobra.Command{
 		Use:   "list [URL|DIR]",
-		Short: "list the backups in a bucket or a directory",
-		Long: "List the backups in the cluster's bucket, oldest first. If you pass a bucket URL or a directory,\n" +
+		Short: "list the backups in a backup location or a directory",
+		Long: "List the backups in the backup location, oldest first. If you pass a bucket URL or a directory,\n" +
 			"the command reads it directly, so it also works when the cluster is gone. In a directory, it also\n" +
 			"lists the files from `symkeep backup save`. LEVEL is the feature level, which the symkeep version\n" +
 			"that restores the backup must support.\n\n" +
@@ -74,7 +76,8 @@ func (r *run) listThroughCluster(ctx context.Context) (list api.BackupList, err 
 // listBucket lists the backups by reading the bucket directly, without a cluster.
 func listBucket(ctx context.Context, req api.RestoreRequest) ([]catalog.BackupEntry, error) {
 	if !source.IsBucket(req.Source) {
-		return nil, ops.Usage("%q is not a bucket URL or a directory: to inspect a backup file, run `symkeep backup verify FILE`", req.Source)
+		return nil, errmsg.New(ops.ErrUsage, remedy.Say("to inspect a backup file, run `symkeep backup verify FILE`"),
+			"%q is not a bucket URL or a directory", req.Source)
 	}
 	if _, err := source.Parse(req.Source); err != nil {
 		return nil, ops.Usage("%w", err)
@@ -93,9 +96,10 @@ func (r *run) listDirectory(ctx context.Context, req api.RestoreRequest) ([]cata
 	if err != nil && !errors.Is(err, bucket.ErrNoBackup) {
 		return nil, err
 	}
-	files, err := backupsIn(ctx, req.Source, func(err error) { _ = render.Wrap(r.env.Stderr, "warning: ", err.Error()) })
+	files, err := backupsIn(ctx, req.Source, func(err error) { r.env.PrintError("warning: ", err) })
 	if err == nil && len(entries)+len(files) == 0 {
-		return nil, ops.Usage("%s contains no backup files: pass a node's --backup-dir, or the directory of the FILE that you gave to `symkeep backup save`", req.Source)
+		return nil, errmsg.New(ops.ErrUsage, remedy.Say("pass a node's --backup-dir, or the directory of the FILE that you gave to `symkeep backup save`"),
+			"%s contains no backup files", req.Source)
 	}
 	for _, f := range files {
 		missing, err := missingBlobs(f)
@@ -110,7 +114,7 @@ func (r *run) listDirectory(ctx context.Context, req api.RestoreRequest) ([]cata
 
 func writeBackups(w io.Writer, backups []catalog.BackupEntry) error {
 	if len(backups) == 0 {
-		_, err := fmt.Fprintln(w, "the bucket contains no backups")
+		_, err := fmt.Fprintln(w, "the backup location contains no backups")
 		return err
 	}
 	rows := [][]string{{"NAME", "SAVED", "CATALOG", "LEVEL", "NOTE"}}

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lockfile"
 	"symkeep/internal/sys/sleep"
 )
@@ -41,7 +42,8 @@ func lockBlobs(ctx context.Context, dir string, to purpose) (unlock func(), err 
 		case err == nil, !lockfile.Taken(err) && to == forSave: // a save also works on a file system without locks
 			return func() { _ = lockfile.Close(f) }, nil
 		case to == forPrune:
-			return nil, errors.Join(errmsg.Errorf(catalog.ErrUnavailable, "%s cannot be locked, perhaps because a backup is being saved there: try again later: %v", dir, err), f.Close())
+			busy := errmsg.New(catalog.ErrUnavailable, remedy.Say("try again later"), "%s cannot be locked, perhaps because a backup is being saved there: %v", dir, err)
+			return nil, errors.Join(busy, f.Close())
 		}
 		if !sleep.For(ctx, time.Second) {
 			return nil, errors.Join(ctx.Err(), f.Close())

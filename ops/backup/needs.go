@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 )
@@ -183,7 +185,7 @@ func (n *needs) check(ctx context.Context, path string, depth int) error {
 		return !n.isNamed(b.id) && (depth == 0 || slices.ContainsFunc(b.blobs, func(d uint64) bool { return n.stored.has(d) && !n.blobs.has(d) }))
 	}
 	if err != nil || slices.ContainsFunc(all, forgotten) {
-		return ops.Usage("%s is also a backup: add it to the arguments, or delete it first", path)
+		return errmsg.New(ops.ErrUsage, remedy.Say("add it to the arguments, or delete it first"), "%s is also a backup", path)
 	}
 	return n.keepFound(all)
 }
@@ -238,7 +240,8 @@ func (n *needs) checkName(path string, depth int) error {
 		return nil
 	}
 	if unknown {
-		return ops.Usage("%s cannot be read to check whether it is also a backup: replace it with a readable copy, or move it elsewhere if it is not a backup", path)
+		return errmsg.New(ops.ErrUsage, remedy.Say("replace it with a readable copy, or move it elsewhere if it is not a backup"),
+			"%s cannot be read to check whether it is also a backup", path)
 	}
 	for _, id := range ids {
 		if err := n.keep(id, "the backup may be in "+path); err != nil {

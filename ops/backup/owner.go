@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/lineage"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
@@ -87,9 +88,8 @@ func (d destination) checkOverwrite(ctx context.Context, next savedFile) error {
 	if _, ok := lineage.RestoredFrom(next.ClusterID, old.ClusterID); ok {
 		reason = "this cluster was restored from an older backup, so that cluster may still be running or have more packages"
 	}
-	return errmsg.Errorf(catalog.ErrConflict, "%s was not overwritten, because it belongs to cluster %s, which last saved a backup here at %s; %s: "+
-		"save to another file, or pass --discard-cluster %[2]s if you no longer need that cluster's backups",
-		d.file, old.ClusterID, render.Stamp(saves[old.ClusterID]), reason)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("save to another file, or pass --discard-cluster %s if you no longer need that cluster's backups", old.ClusterID),
+		"%s was not overwritten, because it belongs to cluster %s, which last saved a backup here at %s; %s", d.file, old.ClusterID, render.Stamp(saves[old.ClusterID]), reason)
 }
 
 // survey looks at the backups next to d.file and at the records in the blob directory. It also returns the newest file from the

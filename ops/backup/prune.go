@@ -15,7 +15,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
@@ -45,7 +47,7 @@ func pruneCommand(env ops.Env) *cobra.Command {
 		Args: ops.Args(1, -1, "all backup files that you want to keep"),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if dir == "" {
-				return ops.Usage("no blob directory given: set --blobs, for example to %s", api.BlobsNextTo(files[0]))
+				return errmsg.New(ops.ErrUsage, remedy.Say("set --blobs, for example to %s", api.BlobsNextTo(files[0])), "no blob directory given")
 			}
 			if err := needFolders([]string{dir}); err != nil {
 				return err
@@ -56,7 +58,7 @@ func pruneCommand(env ops.Env) *cobra.Command {
 			}
 			err = ops.Printer{Env: env, JSON: json}.Print(out, func(w io.Writer) error { return writePruned(w, out) })
 			if err == nil && !yes && out.Unneeded > 0 {
-				err = ops.Usage("nothing was deleted: run the command again with --yes to delete the blobs")
+				err = errmsg.New(ops.ErrUsage, remedy.Say("run the command again with --yes to delete the blobs"), "nothing was deleted")
 			}
 			return err
 		},
@@ -115,7 +117,8 @@ func prune(ctx context.Context, files []string, dir string, discard []string, re
 		return out, err
 	}
 	if evidence := findNodeFile(dir); evidence != "" {
-		return out, ops.Usage("--blobs %s is inside a node's data directory (%s exists): specify the directory that you passed to `symkeep backup save --blobs`", out.Dir, evidence)
+		return out, errmsg.New(ops.ErrUsage, remedy.Say("specify the directory that you passed to `symkeep backup save --blobs`"),
+			"--blobs %s is inside a node's data directory (%s exists)", out.Dir, evidence)
 	}
 	unlock, err := lockBlobs(ctx, dir, forPrune)
 	if err != nil {

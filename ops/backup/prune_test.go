@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/ops"
 	"symkeep/ops/backup"
@@ -58,7 +59,7 @@ func TestPrune(t *testing.T) {
 	}
 	refused := func(want string, args ...string) {
 		t.Helper()
-		if out, err := run(args...); err == nil || !strings.Contains(err.Error(), want) || !there(nobody) {
+		if out, err := run(args...); err == nil || !strings.Contains(errmsg.Line(err), want) || !there(nobody) {
 			t.Errorf("prune %q = %q, %v, want %q and no blob deleted", args, out, err, want)
 		}
 	}

@@ -13,10 +13,11 @@ import (
 	"strings"
 	"time"
 
-	backupfile "symkeep/raftfsm/backup"
-
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
+	backupfile "symkeep/raftfsm/backup"
 )
 
 // Names in a directory of blobs. FORMAT.md describes the files.
@@ -112,7 +113,7 @@ func readRecord(path string, blobs *digests) (record, error) {
 		err = in.Decode(&list)
 	}
 	if err != nil || r.File == "" || len(list)%8 != 0 {
-		return r, fmt.Errorf("%s is corrupt: pass the corresponding backup as a FILE, or delete this record if the backup is gone", path)
+		return r, errmsg.New(nil, remedy.Say("pass the corresponding backup as a FILE, or delete this record if the backup is gone"), "%s is corrupt", path)
 	}
 	for ; len(list) > 0; list = list[8:] {
 		*blobs = append(*blobs, binary.BigEndian.Uint64(list))

@@ -15,7 +15,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -26,8 +28,8 @@ func repairCommand(env ops.Env) *cobra.Command {
 		Use:   "repair DIR",
 		Short: "recover a running cluster's lost files from a backup directory",
 		Long: "Recover lost files without restoring the whole cluster. The command searches DIR for blobs that\n" +
-			"are missing from all running nodes and from the bucket, and uploads them. It works for every kind\n" +
-			"of file, including source files, and does not create a package.\n\n" +
+			"are missing from all running nodes and the backup location, and uploads them. It works for every\n" +
+			"kind of file, including source files, and does not create a package.\n\n" +
 			"Missing files are restored first. The command then waits while the nodes read all their files (a\n" +
 			"scrub), and replaces the corrupt ones. This can take hours in a large cluster.\n\n" +
 			"DIR can be a backup's --blobs directory, an old data directory, or a directory of objects\n" +
@@ -88,7 +90,7 @@ func (r *run) repair(ctx context.Context, dir string, scrub bool) (err error) {
 	rep.result.Unchecked = append(rep.result.Unchecked, unread...)
 	err = ops.Printer{Env: r.env, JSON: r.json}.Print(rep.result, rep.result.write)
 	if err == nil && status.Lost > 0 {
-		return errors.New("some files are still lost: `symkeep package list --lost` lists their packages")
+		return errmsg.New(nil, remedy.Say("`symkeep package list --lost` lists their packages"), "some files are still lost")
 	}
 	return err
 }
@@ -167,7 +169,7 @@ func (r *repairer) uploadBatch(ctx context.Context) error {
 		case unreadable, rejected:
 			r.rejected[r.paths[i]] = true
 			r.result.Rejected++
-			fmt.Fprintln(r.env.Stderr, render.CleanLine(r.paths[i]+": "+err.Error()))
+			r.env.PrintError("", fmt.Errorf("%s: %w", r.paths[i], err))
 		default:
 			return err
 		}

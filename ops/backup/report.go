@@ -2,10 +2,10 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"symkeep/internal/api"
-	"symkeep/internal/render"
 )
 
 const reportTime = 10 * time.Second
@@ -14,6 +14,6 @@ const reportTime = 10 * time.Second
 func (r *run) reportSaved(ctx context.Context) {
 	err := r.Try(ctx, reportTime, func(ctx context.Context, c *api.Client) (bool, error) { return true, c.BackupSaved(ctx) })
 	if err != nil {
-		render.Wrap(r.env.Stderr, "note: ", "the backup is complete, but it could not be reported to the cluster, so `symkeep cluster check` may not show it: "+err.Error())
+		r.env.PrintError("note: ", fmt.Errorf("the backup is complete, but it could not be reported to the cluster, so `symkeep cluster check` may not show it: %w", err))
 	}
 }

@@ -41,7 +41,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			"uploads expire, and queued emails are dropped because they may have been sent already. If the\n" +
 			"restore is interrupted, run the command again.\n\n" +
 			"The exit status is 1 if good packages are missing files or were purged after the backup, if a newer\n" +
-			"backup in the bucket was corrupt, or if another cluster's backup there contains additional packages.\n" +
+			"backup was corrupt, or if another cluster's backup in that location contains additional packages.\n" +
 			"The data directory is still usable in these cases. The exit status is also 1 if the only available\n" +
 			"catalog is corrupt.",
 		Example: "  symkeep backup restore /mnt/backup --data-dir /var/lib/symkeep\n" +
@@ -68,9 +68,9 @@ func restoreCommand(env ops.Env) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&req.DataDir, "data-dir", "", "create the new node in this empty `DIR` (required)")
 	f.StringSliceVar(&req.Blobs, "blobs", nil, "restore blobs from these backup directories or old data directories (`DIR[,DIR]`; default: blobs, next to FILE)")
-	f.StringVar(&before, "saved-before", "", "use the bucket's last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
+	f.StringVar(&before, "saved-before", "", "use the last backup before this `TIME`, such as 2026-01-31 or 2026-01-31T12:00:00Z")
 	f.SetAnnotation("saved-before", ops.OnlyTyped, []string{"true"})
-	f.BoolVar(&req.ReadAll, "read-all", false, "verify every blob in the bucket instead of a sample")
+	f.BoolVar(&req.ReadAll, "read-all", false, "verify every blob in the backup location instead of a sample")
 	bucketSourceFlags(f, &req)
 	ops.JSONFlag(f, &json)
 	return c
@@ -78,9 +78,9 @@ func restoreCommand(env ops.Env) *cobra.Command {
 
 // bucketSourceFlags adds the flags for reading a backup from a bucket.
 func bucketSourceFlags(f *pflag.FlagSet, req *api.RestoreRequest) {
-	f.StringVar(&req.Object, "object", "", "use the bucket's backup with this `NAME`, such as catalog/20260131T120000Z.bak.zst")
+	f.StringVar(&req.Object, "object", "", "use the backup with this `NAME`, such as catalog/20260131T120000Z.bak.zst")
 	f.SetAnnotation("object", ops.OnlyTyped, []string{"true"})
-	f.DurationVar(&req.BucketPatience, "max-outage", api.RestorePatience, "wait this long if the bucket is down, then exit with status 4")
+	f.DurationVar(&req.BucketPatience, "max-outage", api.RestorePatience, "wait this long if the backup location is down, then exit with status 4")
 	bucketAccessFlags(f, req)
 }
 
@@ -107,7 +107,7 @@ func completeRequest(req *api.RestoreRequest, before string) (err error) {
 			return ops.Usage("%w", err)
 		}
 	} else if before != "" {
-		return ops.Usage("--saved-before selects a backup in a bucket, but %s is a file", req.Source)
+		return ops.Usage("--saved-before selects a backup in a backup location, but %s is a file", req.Source)
 	}
 	if req.BucketPatience < 0 {
 		return ops.Usage("--max-outage %s: the duration must not be negative", req.BucketPatience)
@@ -177,7 +177,7 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 	}
 	writeLostPackages(w, r)
 	if local := b.Linked + b.Copied + b.There; r.Object != "" || b.InBucket > 0 {
-		fmt.Fprintf(w, "blobs: %d of %d (%s), %d in the bucket, %d on this node; %d missing\n",
+		fmt.Fprintf(w, "blobs: %d of %d (%s), %d in the backup location, %d on this node; %d missing\n",
 			local+b.InBucket, b.Wanted, render.Size(b.Bytes), b.InBucket, local, b.Missing+b.Damaged)
 	} else {
 		fmt.Fprintf(w, "blobs: %d of %d (%s), %d linked, %d copied, %d already there; %d missing, %d damaged\n",
@@ -239,14 +239,14 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 		fmt.Fprintf(w, "a take-over kept the backup %s, %s: use --object to restore it\n", k.Key, render.KeptReason(k))
 	}
 	if r.Objector != "" {
-		fmt.Fprintf(w, "a second cluster has used the bucket (%s): its later pushes are not in any backup\n", render.CleanLine(r.Objector))
+		fmt.Fprintf(w, "a second cluster has used the backup location (%s): its later pushes are not in any backup\n", render.CleanLine(r.Objector))
 	}
 	if b := r.Blobs; b.Newer > 0 {
 		for _, key := range b.NewerKeys[:min(5, len(b.NewerKeys))] {
 			fmt.Fprintf(w, "  newer: %s\n", key)
 		}
 		writeMore(w, b.Newer-5)
-		fmt.Fprintf(w, "NEWER: the bucket has %s from pushes that are not in this catalog: push those builds again, or "+
+		fmt.Fprintf(w, "NEWER: the backup location has %s from pushes that are not in this catalog: push those builds again, or "+
 			"download the objects and push them, which recovers everything except source files\n", render.Count(b.Newer, "blob"))
 	}
 }
@@ -259,17 +259,17 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 	}
 	advice := "push these builds again, or restore again into an empty directory, with every blob directory in --blobs"
 	if r.BucketError != "" {
-		advice += "; if the files are still in the bucket, the nodes will read them from there"
+		advice += "; if the files are still in the backup location, the nodes will read them from there"
 	}
 	if r.Object == "" {
 		for _, id := range r.Lacking {
 			fmt.Fprintf(w, "  incomplete: package %s\n", id)
 		}
 	} else {
-		advice = "they were purged after the backup, or the bucket has no intact copy; if the original cluster is running, " +
-			"run `symkeep bucket compare --all` there to repair the bucket; otherwise keep its disks and pass them to `symkeep backup repair`, or push the builds again"
+		advice = "they were purged after the backup, or the backup location has no intact copy; if the original cluster is running, " +
+			"run `symkeep bucket compare --all` there to repair the backup location; otherwise keep its disks and pass them to `symkeep backup repair`, or push the builds again"
 		if r.Blobs.Archived > 0 {
-			advice = "the bucket has archived " + render.Count(r.Blobs.Archived, "blob") + "; restore them from the archive, and the nodes will serve them"
+			advice = "the backup location has archived " + render.Count(r.Blobs.Archived, "blob") + "; restore them from the archive, and the nodes will serve them"
 		}
 		writePackages(w, "incomplete", r.Incomplete)
 	}
@@ -285,7 +285,7 @@ func writeIncomplete(w io.Writer, r api.RestoreResult) {
 
 func writeBucketError(w io.Writer, why string) {
 	if why != "" {
-		fmt.Fprintf(w, "the cluster's bucket may have the missing blobs, but could not be read: %s\n", render.CleanLine(why))
+		fmt.Fprintf(w, "the cluster's backup location may have the missing blobs, but could not be read: %s\n", render.CleanLine(why))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/watchdog"
 	"symkeep/ops"
@@ -56,7 +57,7 @@ func saveCommand(env ops.Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
-	blobs.flags(c.Flags(), "copy the blobs to this `DIR`", "save no symbol files, for example because the cluster's bucket has them")
+	blobs.flags(c.Flags(), "copy the blobs to this `DIR`", "save no symbol files, for example because the cluster's backup location has them")
 	c.Flags().BoolVar(&reread, "reread", false, "verify all existing blobs in --blobs and replace corrupt ones")
 	discardFlag(c.Flags(), &to.discard, "overwrite FILE even if it is a backup of the cluster with this `ID`")
 	return c
@@ -65,10 +66,11 @@ func saveCommand(env ops.Env) *cobra.Command {
 // checkDefaultBlobs rejects a file next to which the blobs cannot be saved. Errors are of usage.
 func (d destination) checkDefaultBlobs() error {
 	if filepath.Clean(d.file) == d.blobs {
-		return ops.Usage("%s is the name of the directory for the symbol files: choose another file name, or set --blobs", d.file)
+		return errmsg.New(ops.ErrUsage, remedy.Say("choose another file name, or set --blobs"), "%s is the name of the directory for the symbol files", d.file)
 	}
 	if evidence := findNodeFile(d.blobs); evidence != "" {
-		return ops.Usage("%s is in a node's data directory (%s exists), so the symbol files would not be copied: save to another directory", d.file, evidence)
+		return errmsg.New(ops.ErrUsage, remedy.Say("save to another directory"),
+			"%s is in a node's data directory (%s exists), so the symbol files would not be copied", d.file, evidence)
 	}
 	return nil
 }
@@ -76,7 +78,7 @@ func (d destination) checkDefaultBlobs() error {
 func (r *run) save(ctx context.Context, to destination, reread bool) error {
 	file, dir := to.file, to.blobs
 	if folder := filepath.Dir(file); !isFolder(folder) {
-		return ops.Usage("%s: the directory %s does not exist: create it first", file, folder)
+		return errmsg.New(ops.ErrUsage, remedy.Say("create it first"), "%s: the directory %s does not exist", file, folder)
 	}
 	out := result{File: file}
 	next, err := r.saveCatalog(ctx, to)
@@ -165,7 +167,7 @@ func writeSaved(w io.Writer, out result, dir string) error {
 	if out.Gone > 0 {
 		fmt.Fprintf(w, "%s cannot be saved because no node has a replica anymore: `symkeep package list --lost` lists the packages to push again\n", render.Count(out.Gone, "blob"))
 	}
-	return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the bucket, for cold files) are reachable, and run the command again"))
+	return errors.Join(err, writeLost(w, out, "could not be copied; make sure that the nodes that store them (or the backup location, for cold files) are reachable, and run the command again"))
 }
 
 // recordAs records in dir that the backup in the file from uses it, and will be moved to the path to, in the same folder.
@@ -215,7 +217,7 @@ func saveFrom(ctx context.Context, c *api.Client, to destination) (next savedFil
 	next.path, err = writeTemporary(to.file, func(f *os.File) error {
 		next.Info, _, err = checkBackup(ctx, io.TeeReader(api.Download{Body: dog.Reader(body, stallTime, nil)}, f), to.file)
 		if errors.Is(err, raftfsm.ErrMiscounted) {
-			err = fmt.Errorf("%w: %s", err, raftfsm.AdviceOnMiscount)
+			err = errmsg.Advise(err, remedy.Say(raftfsm.AdviceOnMiscount))
 		}
 		if errors.Is(err, backupfile.ErrUnusable) && !errors.Is(err, raftfsm.ErrVersion) { // truncated or corrupt: another server may do better
 			err = errmsg.Errorf(catalog.ErrUnavailable, "%w", err)

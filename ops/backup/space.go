@@ -2,10 +2,11 @@ package backup
 
 import (
 	"errors"
-	"fmt"
 	"os"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/ops"
 	backupfile "symkeep/raftfsm/backup"
@@ -26,8 +27,8 @@ func checkRoom(dir string, needed int64, what string) error {
 	if !isKnown || needed <= free {
 		return nil
 	}
-	err = fmt.Errorf("%w: %s need %s, but %s has only %s free: make room, for example with `symkeep backup prune`, or save to another disk",
-		errNoRoom, what, render.Size(needed), dir, render.Size(free))
+	err = errmsg.New(nil, remedy.Say("make room, for example with `symkeep backup prune`, or save to another disk"),
+		"%w: %s need %s, but %s has only %s free", errNoRoom, what, render.Size(needed), dir, render.Size(free))
 	return &ops.ExitError{Code: ops.ExitUnavailable, Err: err}
 }
 

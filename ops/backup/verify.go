@@ -42,12 +42,12 @@ func verifyCommand(env ops.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch isBucket := source.IsBucket(args[0]); {
 			case isBucket && blobs != (blobsChoice{}):
-				return ops.Usage("--blobs and --catalog-only can only be used with a backup file, because a bucket contains its own blobs")
+				return ops.Usage("--blobs and --catalog-only can only be used with a backup file, because a backup location contains its own blobs")
 			case isBucket:
 				req.Source = args[0]
 				return r.verifyBucket(cmd.Context(), req)
 			case req.Object != "":
-				return ops.Usage("--object selects a backup in a bucket, but %s is a file", args[0])
+				return ops.Usage("--object selects a backup in a backup location, but %s is a file", args[0])
 			}
 			if !cmd.Flags().Changed("server") {
 				r.Servers = ops.Servers{} // a stored login must not make the check of a file depend on the cluster
@@ -124,7 +124,7 @@ func (r *run) writeVerified(w io.Writer, out result, dir string) error {
 		fmt.Fprintf(w, "%s: %d valid, %d missing, %d damaged\n", dir, out.There, out.Missing, out.Damaged)
 	}
 	if out.InBucket > 0 {
-		fmt.Fprintf(w, "the cluster's bucket: %d more valid; a restore needs that bucket\n", out.InBucket)
+		fmt.Fprintf(w, "the cluster's backup location: %d more valid; a restore needs that location\n", out.InBucket)
 	}
 	if out.Missing > 0 && !isFolder(dir) {
 		fmt.Fprintf(w, "%s does not exist: if the symbol files were saved elsewhere, pass --blobs DIR\n", dir)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -43,9 +42,6 @@ func accessCommand(env ops.Env) *cobra.Command {
 			})
 			if err != nil {
 				return err
-			}
-			if req.Sources == api.AccessToken && a.Sources == "" {
-				return errors.New("the node is too old to support --sources, so source files are not protected: upgrade it")
 			}
 			if found, do := a.Gap(); found != "" {
 				fmt.Fprintf(env.Stderr, "warning: %s:\n         %s\n", found, do)

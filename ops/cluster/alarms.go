@@ -11,7 +11,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -91,7 +93,7 @@ func alarmsClear(env ops.Env) *cobra.Command {
 			}
 			matching := before.matching(req)
 			if len(matching) == 0 && (req.Node != "" || req.Code != "") {
-				return fmt.Errorf("no alarm matches: see `symkeep cluster alarms`; if the node was replaced, use the old node's ID")
+				return errmsg.New(nil, remedy.Say("see `symkeep cluster alarms`; if the node was replaced, use the old node's ID"), "no alarm matches")
 			}
 			err = r.Do(cmd.Context(), func(ctx context.Context, c *api.Client) error { return c.ClearAlarms(ctx, req) })
 			if err != nil {

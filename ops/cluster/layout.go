@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -54,7 +56,7 @@ func layoutPlan(env ops.Env) *cobra.Command {
 				return err
 			}
 			if ch.empty() {
-				return ops.Usage("nothing to plan: set --weight, --replicas, --drain, --remove or --add")
+				return errmsg.New(ops.ErrUsage, remedy.Say("set --weight, --replicas, --drain, --remove or --add"), "nothing to plan")
 			}
 			p, err := r.planLayout(cmd.Context(), req)
 			if err != nil {
@@ -98,7 +100,7 @@ func layoutApply(env ops.Env) *cobra.Command {
 				return err
 			}
 			if ch.empty() {
-				return ops.Usage("nothing to change: set --weight or --replicas")
+				return errmsg.New(ops.ErrUsage, remedy.Say("set --weight or --replicas"), "nothing to change")
 			}
 			return r.applyLayout(cmd.Context(), env, req, base, yes)
 		},
@@ -122,7 +124,8 @@ func (r *remote) applyLayout(ctx context.Context, env ops.Env, req api.LayoutReq
 		return err
 	}
 	if base != 0 && base != p.Base {
-		return fmt.Errorf("the layout is now at version %d, but the change was planned for version %d: run `symkeep cluster layout plan` again", p.Base, base)
+		return errmsg.New(nil, remedy.Say("run `symkeep cluster layout plan` again"),
+			"the layout is now at version %d, but the change was planned for version %d", p.Base, base)
 	}
 	if !yes {
 		err := r.printer(env).Print(p, func(w io.Writer) error { return writePlan(w, p) })

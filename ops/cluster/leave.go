@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -60,10 +62,10 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 		return n, 0, err
 	}
 	if n, err = v.node(string(v.AnsweredBy)); err != nil {
-		return n, 0, fmt.Errorf("the node at %s is not part of a cluster: stop it instead", v.from)
+		return n, 0, errmsg.New(nil, remedy.Say("stop it instead"), "the node at %s is not part of a cluster", v.from)
 	}
 	if len(v.Nodes) == 1 {
-		return n, 0, fmt.Errorf("%s is the only member of cluster %s: stop it instead", n.Name, v.ClusterID)
+		return n, 0, errmsg.New(nil, remedy.Say("stop it instead"), "%s is the only member of cluster %s", n.Name, v.ClusterID)
 	}
 	lines := []string{fmt.Sprintf("%s (%s, %s, at %s) will permanently leave cluster %s of %s and shut down",
 		n.Name, n.ID, n.Role, v.from, v.ClusterID, render.Count(len(v.Nodes), "node"))}
@@ -72,7 +74,7 @@ func (r *remote) planLeave(ctx context.Context, env ops.Env) (n api.NodeStatus, 
 	case ctx.Err() != nil:
 		return n, 0, ctx.Err()
 	case err != nil:
-		lines = append(lines, fmt.Sprintf("cannot determine how much data must be copied first: %v", err))
+		lines = append(lines, fmt.Sprintf("cannot determine how much data must be copied first: %s", errmsg.Line(err)))
 	case move.MoveBlobs > 0:
 		lines = append(lines, fmt.Sprintf("it will be drained first: other nodes will make %s (%s)", render.Count(move.MoveBlobs, "replica"), render.Size(move.MoveBytes)))
 	}

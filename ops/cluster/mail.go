@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -54,7 +55,7 @@ func mailSet(env ops.Env) *cobra.Command {
 				req.To = &to
 			}
 			if req.From == nil && req.To == nil {
-				return ops.Usage("nothing to set: pass --from or --to")
+				return errmsg.New(ops.ErrUsage, remedy.Say("pass --from or --to"), "nothing to set")
 			}
 			m, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).SetMail, req)
 			return r.printMail(env, m, err)
@@ -137,12 +138,9 @@ func urlRemove(env ops.Env) *cobra.Command {
 	return c
 }
 
-// setURL changes the URL and prints it. Nodes of an older version ignore the request.
+// setURL changes the URL and prints it.
 func (r *remote) setURL(ctx context.Context, env ops.Env, url string) error {
 	m, err := ops.Send(ctx, &r.Servers, (*api.Client).SetMail, api.MailRequest{URL: &url})
-	if err == nil && m.URL != url {
-		err = errmsg.Errorf(catalog.ErrConflict, "the URL is still %q instead of %q because the node is too old to support this setting: upgrade it", m.URL, url)
-	}
 	if err == nil {
 		r.warnAboutURL(ctx, env, url)
 	}

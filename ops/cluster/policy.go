@@ -7,6 +7,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -64,7 +66,7 @@ func policySet(env ops.Env) *cobra.Command {
 				req.Deny = &named.Deny
 			}
 			if req.Allow == nil && req.Deny == nil {
-				return ops.Usage("nothing to set: pass --allow or --deny, or run `symkeep cluster policy clear` to remove the policy")
+				return errmsg.New(ops.ErrUsage, remedy.Say("pass --allow or --deny, or run `symkeep cluster policy clear` to remove the policy"), "nothing to set")
 			}
 			return r.setPolicy(cmd.Context(), env, req)
 		},

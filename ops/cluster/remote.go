@@ -9,7 +9,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -29,7 +31,7 @@ func (r *remote) printer(env ops.Env) ops.Printer { return ops.Printer{Env: env,
 // one returns a usage error if --server has several nodes. It is for commands that change the node at --server.
 func (r *remote) one(what string) error {
 	if r.Given() > 1 {
-		return ops.Usage("%d servers given: pass only the node that %s", r.Given(), what)
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass only the node that %s", what), "%d servers given", r.Given())
 	}
 	return nil
 }
@@ -52,7 +54,7 @@ func (v view) node(name string) (api.NodeStatus, error) {
 			return n, nil
 		}
 	}
-	return api.NodeStatus{}, fmt.Errorf("node %q: not a member of cluster %s: see `symkeep cluster members`", name, v.ClusterID)
+	return api.NodeStatus{}, errmsg.New(nil, remedy.Say("see `symkeep cluster members`"), "node %q: not a member of cluster %s", name, v.ClusterID)
 }
 
 // name returns the name of a member, or the id if the node is not a member any more.

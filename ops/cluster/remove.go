@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -81,7 +82,7 @@ func stateHeard(n api.NodeStatus) string {
 func lossText(p api.LayoutPlan, err error) string {
 	switch {
 	case err != nil:
-		return fmt.Sprintf("cannot determine which blobs would be lost: %v", err)
+		return fmt.Sprintf("cannot determine which blobs would be lost: %s", errmsg.Line(err))
 	case p.LostBlobs > 0:
 		return fmt.Sprintf("LOST: %s, because no other node has a replica; if you can still reach the node, drain it first; other nodes will make new replicas (%s)",
 			render.Count(p.LostBlobs, "blob"), render.Size(p.MoveBytes))

@@ -14,7 +14,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -107,7 +109,7 @@ func replSetRate(env ops.Env) *cobra.Command {
 				req.Delay = &ms
 			}
 			if req.RepairRate == nil && req.ScrubRate == nil && req.Delay == nil {
-				return ops.Usage("nothing to set: pass --repair, --scrub or --delay")
+				return errmsg.New(ops.ErrUsage, remedy.Say("pass --repair, --scrub or --delay"), "nothing to set")
 			}
 			resp, err := r.setRepl(cmd.Context(), req)
 			if err != nil {

@@ -11,7 +11,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -78,7 +80,8 @@ func unasked(resp api.ReplResponse) error {
 	if len(why) == 0 {
 		return nil
 	}
-	return &ops.ExitError{Code: ops.ExitFailure, Err: fmt.Errorf("these nodes did not receive the scrub request: %s; run the command again when they are reachable", render.CleanLine(strings.Join(why, "; ")))}
+	return &ops.ExitError{Code: ops.ExitFailure, Err: errmsg.New(nil, remedy.Say("run the command again when they are reachable"),
+		"these nodes did not receive the scrub request: %s", render.CleanLine(strings.Join(why, "; ")))}
 }
 
 // waitScrubbed waits until each node in asked has ended the scrub that was requested. If an earlier scrub is still running,

@@ -13,7 +13,6 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
@@ -76,7 +75,7 @@ func (r *remote) watch(ctx context.Context, env ops.Env, every time.Duration) er
 		case err != nil && !ops.IsTemporary(err):
 			return err
 		case err != nil:
-			fmt.Fprintf(env.Stderr, "%s %s\n", render.Stamp(env.Now()), render.CleanLine(errmsg.Line(err)))
+			env.PrintError(render.Stamp(env.Now())+" ", err)
 		default:
 			err := r.printer(env).Print(v.ClusterStatus, func(w io.Writer) error {
 				fmt.Fprintln(w, render.Stamp(env.Now()))
@@ -132,7 +131,7 @@ func writeStatus(w io.Writer, v view) error {
 		if v.Bucket.SameDisk {
 			place += ", which is not safe, because it is on the same disk as the data"
 		}
-		render.Wrap(b, "backup: ", v.Bucket.BackupText()+"; bucket "+place)
+		render.Wrap(b, "backup: ", v.Bucket.BackupText()+"; location "+place)
 	}
 	writeUpstreams(b, v.Upstreams)
 	for _, text := range unusual(v.ClusterStatus) {

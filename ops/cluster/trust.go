@@ -11,7 +11,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -72,13 +74,13 @@ func (r *ruleFlags) parse(f *pflag.FlagSet) (api.JobRule, error) {
 	case productsErr != nil:
 		return rule, ops.Usage("--product %w", productsErr)
 	case f.Changed("personal-tokens") && rule.PersonalTokenMillis == 0:
-		return rule, ops.Usage("--personal-tokens needs a maximum lifetime, such as 90d; omit the flag to allow none")
+		return rule, errmsg.New(ops.ErrUsage, remedy.Say("omit the flag to allow none"), "--personal-tokens needs a maximum lifetime, such as 90d")
 	case rule.Issuer == "":
-		return rule, ops.Usage("no issuer given: pass --github, --gitlab or --issuer")
+		return rule, errmsg.New(ops.ErrUsage, remedy.Say("pass --github, --gitlab or --issuer"), "no issuer given")
 	case len(rule.Claims) == 0:
 		return rule, ops.Usage("no claim given: without --claim, the rule would accept every identity from %s", rule.Issuer)
 	case r.role == "":
-		return rule, ops.Usage("no role given: set --role to push-only for CI jobs, or to reader, pusher or operator")
+		return rule, errmsg.New(ops.ErrUsage, remedy.Say("set --role to push-only for CI jobs, or to reader, pusher or operator"), "no role given")
 	}
 	if rule.Role, err = catalog.ParseRole(r.role); err != nil {
 		return rule, ops.Usage("--role: %w", err)
@@ -122,9 +124,6 @@ func trustAdd(env ops.Env) *cobra.Command {
 			}
 			rule.Label = strings.Join(args, "")
 			added, err := ops.Send(cmd.Context(), &r.Servers, (*api.Client).AddJobRule, rule)
-			if err == nil && rule.NoSources && !added.NoSources {
-				err = fmt.Errorf("the node is too old to support --no-sources, so rule %s allows access to source files: remove it and upgrade the node", added.ID)
-			}
 			return r.printJobRules(env, []api.JobRule{added}, err)
 		},
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -94,7 +95,7 @@ func (r *remote) wait(ctx context.Context, env ops.Env, g goal, timeout *ops.Tim
 		st, from, err := r.ClusterState(ctx, func(st api.ClusterStatus) bool { return len(g.lacks(st)) == 0 })
 		if err != nil {
 			if ctx.Err() == nil && ops.IsTemporary(err) {
-				tell(err.Error())
+				tell(errmsg.Line(err))
 			}
 			return false, "", err
 		}

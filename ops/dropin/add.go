@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/api/pushinfo"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -60,7 +61,7 @@ func (r *run) add(ctx context.Context, o options) error {
 	}
 	switch {
 	case result.State == catalog.StateStuck:
-		return errmsg.Errorf(catalog.ErrUnavailable, "package %s is stuck: see `symkeep package show %[1]s`", result.Package)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("see `symkeep package show %s`", result.Package), "package %s is stuck", result.Package)
 	case c.Errors > 0:
 		return &ops.ExitError{Code: ops.ExitFailure} // each one was printed
 	}

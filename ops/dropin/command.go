@@ -16,7 +16,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/api/pushinfo"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
@@ -137,7 +139,7 @@ func (r *run) choose(f *pflag.FlagSet, store string) error {
 		return f.Lookup("server").Value.(pflag.SliceValue).Replace(strings.Split(urls, ","))
 	}
 	if r.servers.Given() == 0 {
-		return ops.Usage("/s %s is not mapped to a cluster: set SYMKEEP_SERVER to the URL of a node, or pass --store '%[1]s=URL'", store)
+		return errmsg.New(ops.ErrUsage, remedy.Say("set SYMKEEP_SERVER to the URL of a node, or pass --store '%s=URL'", store), "/s %s is not mapped to a cluster", store)
 	}
 	return nil
 }

@@ -13,7 +13,9 @@ import (
 
 	"symkeep/agent"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/sys/textfile"
@@ -81,7 +83,7 @@ func readList(file string) (all []string, _ error) {
 			all = append(all, line)
 		}
 		if size += len(lines.Bytes()) + 1; size > maxListBytes || len(all) > catalog.MaxFiles {
-			return nil, ops.Usage("%s: a list may have at most %d entries and %d MiB: split it", file, catalog.MaxFiles, maxListBytes>>20)
+			return nil, errmsg.New(ops.ErrUsage, remedy.Say("split it"), "%s: a list may have at most %d entries and %d MiB", file, catalog.MaxFiles, maxListBytes>>20)
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -120,7 +122,7 @@ func isSwitch(arg string, flags *pflag.FlagSet) bool {
 func (o *options) take(args []string, flags *pflag.FlagSet) ([]string, error) {
 	arg, rest := args[0], args[1:]
 	if len(arg) < 2 || arg[0] != '/' && arg[0] != '-' {
-		return nil, ops.Usage("unexpected argument %q: expected an option such as /f; put quotes around values that contain spaces", arg)
+		return nil, errmsg.New(ops.ErrUsage, remedy.Say("put quotes around values that contain spaces"), "unexpected argument %q: expected an option such as /f", arg)
 	}
 	name := strings.ToLower(arg[1:])
 	if name == "compress" { // files are always stored compressed
@@ -140,7 +142,7 @@ func (o *options) take(args []string, flags *pflag.FlagSet) ([]string, error) {
 	case len(rest) == 0:
 		return nil, ops.Usage("option %s requires a value", arg)
 	case isSwitch(rest[0], flags):
-		return nil, ops.Usage("option %s requires a value, but is followed by %s: check for an empty variable", arg, rest[0])
+		return nil, errmsg.New(ops.ErrUsage, remedy.Say("check for an empty variable"), "option %s requires a value, but is followed by %s", arg, rest[0])
 	case (name == "z" || name == "h") && !strings.EqualFold(rest[0], public) && !strings.EqualFold(rest[0], private):
 		return nil, ops.Usage("option %s has the invalid value %q: expected pub or pri", arg, rest[0])
 	case name == "f" && strings.TrimSpace(rest[0]) == "":

@@ -9,6 +9,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -17,6 +19,8 @@ import (
 
 // maxShareNumber is the highest number that a share gives a package. The IDs from add are higher.
 const maxShareNumber = 999_999_999
+
+var chooseOption = remedy.Say("run the command again with one of these options")
 
 // shareTransaction returns what an ID means on the cluster's file shares.
 func (r *run) shareTransaction(ctx context.Context, id string) (api.ShareTransaction, error) {
@@ -37,20 +41,20 @@ func (r *run) checkShares(ctx context.Context, id string, labeled []catalog.Pack
 		return nil
 	}
 	lines := []string{
-		fmt.Sprintf("transaction ID %s is ambiguous, so nothing was deleted: run the command again with one of these options", id),
+		fmt.Sprintf("transaction ID %s is ambiguous, so nothing was deleted; it may mean:", id),
 		shareOption(onShare),
 	}
 	for _, p := range labeled {
 		lines = append(lines, fmt.Sprintf("/i %s  %s %s (its ID in the imported store)", p.ID, p.Product, p.Version))
 	}
-	return errors.New(strings.Join(lines, "\n"))
+	return errmsg.New(nil, chooseOption, "%s", strings.Join(lines, "\n"))
 }
 
 // notFound returns the error for an ID that no package has as a label.
 func (r *run) notFound(ctx context.Context, id string) error {
 	text := fmt.Sprintf("transaction ID %s is not in the store", id)
 	if onShare, err := r.shareTransaction(ctx, id); err == nil && onShare.Package != nil {
-		text += ": del does not accept the numbers of a file share, so use the package ID if you mean this package\n" + shareOption(onShare)
+		return errmsg.New(nil, remedy.Say("if you mean this package, use %s", shareOption(onShare)), "%s, and del does not accept the numbers of a file share", text)
 	}
 	return errors.New(text)
 }

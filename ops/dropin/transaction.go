@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 )
@@ -118,7 +119,7 @@ func (r *run) packagesOf(ctx context.Context, id string) ([]catalog.PackageID, e
 		return nil, err
 	}
 	var ids []catalog.PackageID
-	lines := []string{fmt.Sprintf("%d packages have the transaction ID %s: run the command again with one of these options", len(found), id)}
+	lines := []string{fmt.Sprintf("%d packages have the transaction ID %s:", len(found), id)}
 	hash := found[0].Labels[catalog.LabelTransactionHash]
 	for i, p := range found {
 		lines = append(lines, fmt.Sprintf("/i %s  %s %s", p.ID, p.Product, p.Version))
@@ -127,7 +128,7 @@ func (r *run) packagesOf(ctx context.Context, id string) ([]catalog.PackageID, e
 		}
 	}
 	if len(ids) < len(found) { // imported from several stores
-		return nil, errors.New(strings.Join(lines, "\n"))
+		return nil, errmsg.New(nil, chooseOption, "%s", strings.Join(lines, "\n"))
 	}
 	return ids, nil
 }

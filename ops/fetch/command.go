@@ -13,7 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -83,15 +85,15 @@ type options struct {
 func (o *options) run(ctx context.Context, args []string) error {
 	switch {
 	case (o.product == "") != (o.version == ""):
-		return ops.Usage("--product and --version must be used together: pass --version '*' to select all versions")
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass --version '*' to select all versions"), "--product and --version must be used together")
 	case len(args) == 0 && o.product == "":
-		return ops.Usage("nothing to fetch: pass crash dumps, profiles, binaries, directories or IDs, or use --product and --version")
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass crash dumps, profiles, binaries, directories or IDs, or use --product and --version"), "nothing to fetch")
 	case len(args) == 0 && o.sysroot != "":
-		return ops.Usage("--sysroot does not apply to an export: pass a crash dump or profile, or remove the flag")
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass a crash dump or profile, or remove the flag"), "--sysroot does not apply to an export")
 	case len(args) > 0 && o.noDependencies:
-		return ops.Usage("--no-dependencies applies only to an export: remove the flag, or the inputs")
+		return errmsg.New(ops.ErrUsage, remedy.Say("remove the flag, or the inputs"), "--no-dependencies applies only to an export")
 	case o.dir == "":
-		return ops.Usage("no output directory given: pass -o DIR")
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass -o DIR"), "no output directory given")
 	case o.timeout < 0:
 		return ops.Usage("invalid --timeout %s: expected 0 or more", o.timeout)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/ops"
@@ -84,7 +86,7 @@ func (o *dsymOptions) resolveCacheDir() (err error) {
 	if o.cacheDir == "" {
 		dir, err := os.UserCacheDir()
 		if err != nil {
-			return ops.Usage("%v: choose a cache directory with --dsym-cache", err)
+			return errmsg.New(ops.ErrUsage, remedy.Say("choose a cache directory with --dsym-cache"), "%v", err)
 		}
 		o.cacheDir = filepath.Join(dir, "symkeep", "dsyms")
 	}
@@ -94,7 +96,7 @@ func (o *dsymOptions) resolveCacheDir() (err error) {
 
 func (o *dsymOptions) run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return ops.Usage("nothing to look up: pass a UUID or a Mach-O binary, or use --install")
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass a UUID or a Mach-O binary, or use --install"), "nothing to look up")
 	}
 	cache := &dsymCache{root: o.cacheDir, limit: defaultDSYMCacheBytes}
 	if o.cacheBytes.Bytes != nil {
@@ -140,7 +142,7 @@ func uuidsInFile(path string) (ids []string, err error) {
 		}
 	}
 	if err == nil && len(ids) == 0 {
-		err = errors.New("the binary has no UUID: link it without -no_uuid")
+		err = errmsg.New(nil, remedy.Say("link it without -no_uuid"), "the binary has no UUID")
 	}
 	return ids, err
 }

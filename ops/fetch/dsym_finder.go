@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )
@@ -32,9 +33,9 @@ const (
 
 var (
 	errNoDSYM     = errors.New("the server has no dSYM with this UUID")
-	errOnlyBinary = errors.New("the server has the binary with this UUID, but not its dSYM: push the dSYM bundle, too")
+	errOnlyBinary = errmsg.New(nil, remedy.Say("push the dSYM bundle, too"), "the server has the binary with this UUID, but not its dSYM")
 
-	errRemembered = fmt.Errorf("%w, or had none a few minutes ago: pass --ignoreNegativeCache to ask again", errNoDSYM)
+	errRemembered = errmsg.New(nil, remedy.Say("pass --ignoreNegativeCache to ask again"), "%w, or had none a few minutes ago", errNoDSYM)
 	errUncertain  = fmt.Errorf("%w, and an upstream that may have it is down or has not responded", errNoDSYM)
 )
 

@@ -16,7 +16,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/render/tools"
 	"symkeep/internal/sys/durable"
 	"symkeep/ops"
@@ -45,7 +47,8 @@ func (o *dsymOptions) installScript(ctx context.Context, flags *pflag.FlagSet, a
 	}
 	path := filepath.Join(dir, scriptName)
 	if tools.Sh.Word(path) != path {
-		return ops.Usage("lldb cannot run %q, because it doesn't quote spaces or special characters: pass another directory, such as /Users/Shared", path)
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass another directory, such as /Users/Shared"),
+			"lldb cannot run %q, because it doesn't quote spaces or special characters", path)
 	}
 	tokenFile := flags.Lookup("token-file").Value.String() // first, because reading the token clears it
 	clients, err := o.servers.Clients()                    // rejects a missing server or an unreadable token now, rather than in Xcode
@@ -107,7 +110,7 @@ func scriptDirOf(args []string) (string, error) {
 	case 0:
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", ops.Usage("%v: pass a directory for the script", err)
+			return "", errmsg.New(ops.ErrUsage, remedy.Say("pass a directory for the script"), "%v", err)
 		}
 		return filepath.Join(home, ".local", "bin"), nil
 	case 1:
@@ -192,7 +195,7 @@ func writeScript(path, script string) error {
 	case err != nil:
 		return err
 	case !bytes.HasPrefix(old, []byte(scriptHead)):
-		return fmt.Errorf("%s already exists and was not written by symkeep: remove it, or pass another directory", path)
+		return errmsg.New(nil, remedy.Say("remove it, or pass another directory"), "%s already exists and was not written by symkeep", path)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 	"symkeep/internal/testenv/memnet"
@@ -133,7 +134,7 @@ func (w *world) run(arg string, code int, texts ...string) string {
 		err = w.fetch(w.t.Context(), in, clients)
 	}
 	if err != nil {
-		out.WriteString(err.Error())
+		out.WriteString(errmsg.Line(err))
 	}
 	if got := ops.ExitCode(err); got != code || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(out.String(), s) }) {
 		w.t.Errorf("fetch %s = exit %d, want %d and %q in:\n%s", arg, got, code, texts, &out)

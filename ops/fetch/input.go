@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
@@ -148,7 +147,7 @@ func (r *reader) visit(f inputs.File) error {
 	case other && f.Named:
 		return ops.Usage("%s: %w", f.Name, err)
 	case !other || dumps.HasCrashName(name):
-		r.unread = append(r.unread, fmt.Errorf("%s: %s", f.Name, strings.TrimPrefix(err.Error(), name+": ")))
+		r.unread = append(r.unread, fmt.Errorf("%s: %w", f.Name, api.WithoutFile(err)))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
@@ -53,7 +54,7 @@ func inspect(path string) (*file, error) {
 func inspectContent(r io.ReaderAt, size int64, path string) (_ *file, err error) {
 	f := &file{path: path, name: path, size: size}
 	if f.Identity, err = validate.Identify(r, f.size, filepath.Base(path)); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, &api.FileError{File: path, Err: err}
 	}
 	if f.Class != validate.ClassSymbol {
 		return f, nil

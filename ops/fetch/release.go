@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/ops"
 )
@@ -53,7 +54,7 @@ func fileRoute(id catalog.PackageID, no int) string {
 // selected release, for all platforms.
 func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, error) {
 	if !in.mayLackIDs {
-		return nil, ops.Usage("--product and --version apply only to stack traces and profiles without build IDs: remove them")
+		return nil, errmsg.New(ops.ErrUsage, remedy.Say("remove them"), "--product and --version apply only to stack traces and profiles without build IDs")
 	}
 	r, err := o.findRelease(ctx)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -59,7 +61,7 @@ func (o *options) findRelease(ctx context.Context) (r release, _ error) {
 	}
 	slices.Reverse(r.good)
 	if len(r.good) == 0 {
-		return r, fmt.Errorf("product %q has no good package for version %q: see `symkeep package list`", o.product, o.version)
+		return r, errmsg.New(nil, remedy.Say("see `symkeep package list`"), "product %q has no good package for version %q", o.product, o.version)
 	}
 	return r, nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/internal/render/tools"
 	"symkeep/internal/symid"
@@ -72,7 +73,7 @@ func (r result) lacksAllSources() bool {
 // warnings returns what the run has left out, apart from the files that modules lack.
 func (r result) warnings() (all []string) {
 	for _, err := range r.in.unread {
-		all = append(all, "not read: "+err.Error())
+		all = append(all, "not read: "+errmsg.Line(err))
 	}
 	var noCommand, noImage []string
 	for _, s := range r.in.subjects {

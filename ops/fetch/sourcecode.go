@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -16,6 +15,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -189,7 +190,7 @@ func (f *fetcher) scanSourcePaths(m *module) (map[string]bool, error) {
 		}
 		named[source] = named[source] || isCompilationUnit
 		if len(named) > maxSources {
-			return fmt.Errorf("%s: references more than %d source files: fetch it without --sources", m.Name, maxSources)
+			return errmsg.New(nil, remedy.Say("fetch it without --sources"), "%s: references more than %d source files", m.Name, maxSources)
 		}
 		return nil
 	})

@@ -12,7 +12,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/walk"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
@@ -71,7 +73,7 @@ func subjectOfFiles(pattern string, files []walk.File) (all dumps.Subject, err e
 	}
 	switch {
 	case dumps > 0 && others > 0:
-		return all, ops.Usage("%s matches both crash dumps and other files: use a pattern that matches only one kind", pattern)
+		return all, errmsg.New(ops.ErrUsage, remedy.Say("use a pattern that matches only one kind"), "%s matches both crash dumps and other files", pattern)
 	case dumps+others == 0:
 		return all, ops.Usage("%s: none of the matching files contains a symbol key", pattern)
 	}

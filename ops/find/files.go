@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/inputs"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
@@ -128,7 +129,7 @@ func (s *survey) read(ctx context.Context, files []inputs.File) error {
 
 func (s *survey) visit(ctx context.Context, f inputs.File) error {
 	if f.Err != nil {
-		return s.enqueue(ctx, surveyed{name: f.Name, problem: f.Err.Error()})
+		return s.enqueue(ctx, surveyed{name: f.Name, problem: errmsg.Line(f.Err)})
 	}
 	name := cmp.Or(f.Unpacked, f.Name) // keys contain it
 	subject, err := dumps.Subject{}, dumps.ErrLongText
@@ -137,9 +138,9 @@ func (s *survey) visit(ctx context.Context, f inputs.File) error {
 	}
 	switch {
 	case err != nil && (f.Named || walk.IsSymbolName(name) || dumps.HasCrashName(name) || dumps.StartsLikeDump(f.Content) || errors.As(err, new(*os.PathError))):
-		return s.enqueue(ctx, surveyed{name: f.Name, problem: strings.TrimPrefix(err.Error(), name+": ")})
+		return s.enqueue(ctx, surveyed{name: f.Name, problem: errmsg.Line(api.WithoutFile(err))})
 	case errors.Is(err, dumps.ErrLongText) && dumps.StartsLikeText(f.Content):
-		render.Wrap(s.env.Stderr, "warning: ", fmt.Sprintf("did not search %s: %v", f.Name, err))
+		s.env.PrintError("warning: ", fmt.Errorf("did not search %s: %w", f.Name, err))
 		return nil
 	case err != nil:
 		s.skipped++

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/symstore"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 )
 
@@ -56,9 +58,9 @@ func (im *importer) inspect(item symstore.Item, err error) *file {
 	}
 	switch {
 	case errors.Is(err, symstore.ErrElsewhere):
-		f.err = fmt.Errorf("%w: mount that directory and pass --mount FROM=TO", err)
+		f.err = errmsg.New(nil, remedy.Say("mount that directory and pass --mount FROM=TO"), "%w", err)
 	case errors.Is(err, symstore.ErrRelative):
-		f.err = fmt.Errorf("%w: pass --mount .=DIR, where DIR is the directory in which symstore.exe ran", err)
+		f.err = errmsg.New(nil, remedy.Say("pass --mount .=DIR, where DIR is the directory in which symstore.exe ran"), "%w", err)
 	case err != nil:
 	case !localpath.IsFile(fi):
 		f.err = fmt.Errorf("%s: not a regular file", place.Path)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -31,7 +30,7 @@ func (im *importer) follow(ctx context.Context) error {
 		m.quick = began.Before(nextScan)
 		err := im.scan(ctx, m)
 		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(im.env.Stderr, "symkeep import: %s; retrying in %s\n", errmsg.Line(err), im.timing.poll)
+			im.env.PrintError("symkeep import: ", fmt.Errorf("%w; retrying in %s", err, im.timing.poll))
 		}
 		if err == nil && !m.quick {
 			if im.out.packages() == before { // otherwise the time includes pushes

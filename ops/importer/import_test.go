@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
@@ -144,7 +145,7 @@ func runAt(ctx context.Context, t testing.TB, url string, abandoned time.Duratio
 	ops.ServersOf(cmd.Flags()).UseDialer(realnode.Network.DialContext)
 	cmd.SetArgs(slices.Concat(args, []string{"--json", "--server", url}))
 	err := cmd.ExecuteContext(ctx)
-	o := outcome{code: ops.ExitCode(err), why: map[string]string{}, text: out.String() + fmt.Sprint(err)}
+	o := outcome{code: ops.ExitCode(err), why: map[string]string{}, text: out.String() + errmsg.RemedyOf(err).After(fmt.Sprint(err))}
 	for line := range strings.Lines(out.String()) {
 		var e struct {
 			Event, Path, Message                        string

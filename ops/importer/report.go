@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -203,7 +204,8 @@ func (o *output) finishedBuild(b *batch) {
 
 // problem tells about a part of the store that cannot be read.
 func (o *output) problem(err error) {
-	o.tell(event{Event: "problem", Message: err.Error()}, "problem: "+err.Error(), func(t *totals) { t.Problems++ })
+	text := errmsg.Line(err)
+	o.tell(event{Event: "problem", Message: text}, "problem: "+text, func(t *totals) { t.Problems++ })
 }
 
 // sawExport makes the summary list what exported packages do not contain.
@@ -258,7 +260,7 @@ func (o *output) outcome() error {
 	defer o.mu.Unlock()
 	switch {
 	case o.stuckIn != "":
-		return errmsg.Errorf(catalog.ErrUnavailable, "package %s is stuck: see `symkeep package show %[1]s`", o.stuckIn)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("see `symkeep package show %s`", o.stuckIn), "package %s is stuck", o.stuckIn)
 	case o.total.LeftOut+o.total.Problems > 0:
 		return &ops.ExitError{Code: ops.ExitVerdict} // each of them was printed
 	}

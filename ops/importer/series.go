@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -100,7 +101,7 @@ func (im *importer) await(ctx context.Context, b *batch, id catalog.PackageID) e
 		case isOpen:
 			im.out.note(b, "", fmt.Sprintf("waiting for package %s, which was started by another import", id))
 		case idle >= agent.DefaultConfig().Timeout:
-			return errmsg.Errorf(catalog.ErrUnavailable, "%s: package %s has no verdict: see `symkeep package show %[2]s`", b, id)
+			return errmsg.New(catalog.ErrUnavailable, remedy.Say("see `symkeep package show %s`", id), "%s: package %s has no verdict", b, id)
 		}
 		if !sleep.For(ctx, longPoll/10) {
 			return context.Cause(ctx)

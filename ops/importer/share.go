@@ -3,14 +3,15 @@ package importer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"sync"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/symstore"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 )
@@ -117,8 +118,8 @@ func (s *share) visit(folder string) bool {
 }
 
 func withCodePageAdvice(err error) error {
-	return fmt.Errorf("%w: pass the ANSI code page of the machine that ran symstore.exe, such as --code-page 1251 for Cyrillic, "+
-		"932 for Japanese, 936 for Chinese or 1252 for Western text", err)
+	return errmsg.New(nil, remedy.Say("pass the ANSI code page of the machine that ran symstore.exe, such as --code-page 1251 for Cyrillic, 932 for Japanese, 936 for Chinese or 1252 for Western text"),
+		"%w", err)
 }
 
 // dirOf returns the directory of a store on this machine.

@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/symstore"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/validate"
@@ -66,7 +67,7 @@ func (im *importer) stage(ctx context.Context, dir *extract.Dir, b *batch, files
 // fatalStagingError returns an error if the failure to unpack a file is not about that file, and would repeat itself for the others.
 func fatalStagingError(ctx context.Context, f *file, err error) error {
 	if durable.IsNoSpace(err) {
-		return fmt.Errorf("cannot extract %s: %w: set TMPDIR (TEMP on Windows) to a directory with more free space", f.local, syscall.ENOSPC)
+		return errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a directory with more free space"), "cannot extract %s: %w", f.local, syscall.ENOSPC)
 	}
 	return context.Cause(ctx)
 }

@@ -4,6 +4,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -29,7 +31,8 @@ func (l *labelFlags) parse() (map[string]string, error) {
 		switch other, set := labels[flag.name]; {
 		case flag.value == "":
 		case set && other != flag.value:
-			return nil, ops.Usage("--%s or %s is %q, but the %[1]s label is %[4]q: set only one of them", flag.name, ops.EnvName(flag.name), flag.value, other)
+			return nil, errmsg.New(ops.ErrUsage, remedy.Say("set only one of them"),
+				"--%s or %s is %q, but the %s label is %q", flag.name, ops.EnvName(flag.name), flag.value, flag.name, other)
 		default:
 			labels[flag.name] = flag.value
 		}

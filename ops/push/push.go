@@ -13,6 +13,8 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/api/pushinfo"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -88,7 +90,7 @@ func Command(env ops.Env, lookup func(string) (string, bool)) *cobra.Command {
 				return err
 			}
 			if sources.index == firstServer && slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "://") }) {
-				return ops.Usage("a URL was given as a PATH: write --source-index=URL, with an equals sign")
+				return errmsg.New(ops.ErrUsage, remedy.Say("write --source-index=URL, with an equals sign"), "a URL was given as a PATH")
 			}
 			if cfg.Sources, err = sources.parse(list); err != nil {
 				return err

@@ -1,13 +1,14 @@
 package push
 
 import (
-	"errors"
 	"strconv"
 
 	"github.com/spf13/pflag"
 
 	"symkeep/agent"
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 const sourcesHelp = "Use --sources to upload the source files referenced by the debug info, so that debuginfod clients\n" +
@@ -75,9 +76,9 @@ func (s *sourceFlags) parse(servers []agent.Server) (*agent.Sources, error) {
 
 // noSourcesError ends a push that has uploaded its symbols, but none of the build's own source files.
 func noSourcesError(s *api.ResultSources) error {
-	const problem = "the symbols were pushed, but none of their source files: "
+	const problem = "the symbols were pushed, but none of their source files"
 	if s.SuggestedFlag != "" {
-		return errors.New(problem + "push again with " + s.SuggestedFlag)
+		return errmsg.New(nil, remedy.Say("push again with %s", s.SuggestedFlag), problem)
 	}
-	return errors.New(problem + s.Reasons + "; push from the checkout that was compiled, or map its paths with --source-root")
+	return errmsg.New(nil, remedy.Say("push from the checkout that was compiled, or map its paths with --source-root"), problem+": %s", s.Reasons)
 }

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -176,7 +177,7 @@ func withdrawCommand(env ops.Env) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		q.Product, q.Patterns = args[0], args[1:]
 		if len(q.Patterns) == 0 && q.Version == "" {
-			return ops.Usage("nothing to withdraw: specify PATTERNs or --all VERSION")
+			return errmsg.New(ops.ErrUsage, remedy.Say("specify PATTERNs or --all VERSION"), "nothing to withdraw")
 		}
 		removed, err := ops.Send(cmd.Context(), &s.servers, (*api.Client).WithdrawAcceptances, q)
 		return s.printChange("withdrawn for "+q.Product, removed, err)

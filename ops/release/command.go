@@ -5,16 +5,15 @@ package release
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
 	"symkeep/ops"
 	"symkeep/ops/push/ci"
@@ -111,7 +110,7 @@ func explain(err error) error {
 	case errors.Is(err, catalog.ErrInvalid):
 		return ops.Usage("%w", err)
 	case errors.As(err, &refusal) && refusal.Code == api.CodeNotFound:
-		return errors.New(strings.TrimSuffix(refusal.Message, fmt.Sprint(": ", catalog.ErrNotFound)))
+		return errmsg.New(nil, refusal.Remedy, "%s", refusal.Text)
 	}
 	return err
 }

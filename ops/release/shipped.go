@@ -13,10 +13,12 @@ import (
 	"symkeep/agent"
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 	"symkeep/ops"
 )
@@ -62,11 +64,11 @@ func unopened(name, why string) catalog.File {
 }
 
 func tooManyFiles(n int) error {
-	return ops.Usage("found %d binaries and debug files, but the limit is %d: split the paths across several runs", n, api.MaxShippedFiles)
+	return errmsg.New(ops.ErrUsage, remedy.Say("split the paths across several runs"), "found %d binaries and debug files, but the limit is %d", n, api.MaxShippedFiles)
 }
 
 func nothingToCheck(name string) error {
-	return ops.Usage("%s: nothing to check: specify the binaries that you will ship, or a directory or archive that contains them", name)
+	return errmsg.New(ops.ErrUsage, remedy.Say("specify the binaries that you will ship, or a directory or archive that contains them"), "%s: nothing to check", name)
 }
 
 // withUnpacked adds the folder in which Electron keeps the native modules of an asar archive.
@@ -116,7 +118,7 @@ func readPath(ctx context.Context, name string, exclude []string, report skipRep
 		subject.Open = func() (validate.ReaderAtCloser, error) { return os.Open(f.Local) }
 		switch {
 		case f.Archive != nil && !errors.Is(f.Archive, validate.ErrNoSymbols):
-			files = append(files, unopened(f.Path, strings.TrimSuffix(f.Archive.Error(), ": "+container.ErrUnsupported.Error())))
+			files = append(files, unopened(f.Path, errmsg.Line(f.Archive)))
 		case f.Archive != nil && hasExt(f.Path, ".msi"):
 			files = append(files, unopened(f.Path, "it contains no binaries, so it may be a wrapper around another installer"))
 		case isPyInstallerLauncher(f):

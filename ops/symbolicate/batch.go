@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/ops"
 )
 
@@ -36,6 +36,9 @@ type batch struct {
 	mayBeSingle bool
 	first       *api.Crash
 	firstName   string
+
+	firstProblem error  // of the first file without a crash
+	longText     string // name of the first file that was too large to search
 
 	filesDone, crashes atomic.Int64
 }
@@ -56,7 +59,7 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 	case err != nil && all.Crashes == 0:
 		return err
 	case b.first != nil && len(all.Failed) == 0:
-		b.first.Notes = append(dumps.NoteLongTexts(all.Skipped), b.first.Notes[:min(len(b.first.Notes), api.MaxCrashNotes-1)]...)
+		b.first.Notes = append(dumps.NoteLongText(b.longText), b.first.Notes[:min(len(b.first.Notes), api.MaxCrashNotes-1)]...)
 		return o.runSingle(ctx, *b.first)
 	case b.first != nil:
 		err = b.add(ctx, b.firstName, *b.first, 0)
@@ -64,7 +67,7 @@ func (o *options) runFiles(ctx context.Context, files []inputs.File, single bool
 	case all.Crashes+len(unread) == 0:
 		return errors.New("no files found, expected dumps or crash reports")
 	case single && all.Crashes == 0 && len(unread) == 1:
-		return fmt.Errorf("%s: %s", unread[0].File, unread[0].Problem)
+		return cmp.Or(b.firstProblem, fmt.Errorf("%s: %s", unread[0].File, unread[0].Problem))
 	}
 	if err != nil {
 		err = fmt.Errorf("stopped after %s: %w", render.Count(b.groups.Files(), "file"), err)
@@ -90,12 +93,18 @@ func (b *batch) read(ctx context.Context, files []inputs.File) error {
 func (b *batch) visit(ctx context.Context, f inputs.File) error {
 	name := f.Name
 	crash, err := b.readCrash(f)
+	if err = api.WithoutFile(err); err != nil && b.firstProblem == nil {
+		b.firstProblem = errmsg.Errorf(nil, "%s: %v", name, err)
+	}
 	switch isOther := errors.Is(err, texts.ErrNoFrames) || errors.Is(err, dumps.ErrLongText); {
 	case isOther && !f.Named && !dumps.HasCrashName(f.Name):
-		b.window.then(func() { b.groups.Skip(name, err.Error()) })
+		if errors.Is(err, dumps.ErrLongText) {
+			b.longText = cmp.Or(b.longText, name)
+		}
+		b.window.then(func() { b.groups.Skip(name, errmsg.Line(err)) })
 		return nil
 	case err != nil:
-		b.window.then(func() { b.groups.Fail(name, err.Error()) })
+		b.window.then(func() { b.groups.Fail(name, errmsg.Line(err)) })
 		return nil
 	case b.mayBeSingle:
 		b.first, b.firstName, b.mayBeSingle = &crash, f.Name, false
@@ -126,7 +135,7 @@ func (b *batch) readCrash(f inputs.File) (api.Crash, error) {
 		return crash, err
 	}
 	if b.returnAddresses && b.alone && f.Unpacked == "" && dumps.StartsLikeDump(f.Content) {
-		return crash, errors.New("--return-addresses applies only to lists of offsets, not to a dump: remove the flag")
+		return crash, errmsg.New(nil, remedy.Say("remove the flag"), "--return-addresses applies only to lists of offsets, not to a dump")
 	}
 	if isDump(crash) && crash.Info.Time.IsZero() {
 		crash.Info.FileTime = f.Modified
@@ -226,5 +235,5 @@ func moduleError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return ops.Usage("--%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalid.Error()))
+	return ops.Usage("--%v", err)
 }

@@ -11,7 +11,9 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 	"symkeep/ops"
 )
@@ -90,9 +92,9 @@ func addCommand(env ops.Env) *cobra.Command {
 func (a *addFlags) complete(args []string) (err error) {
 	switch {
 	case strings.Contains(args[0], "://"):
-		return ops.Usage("the first argument is a URL: put a NAME before it")
+		return errmsg.New(ops.ErrUsage, remedy.Say("put a NAME before it"), "the first argument is a URL")
 	case len(args) == 2 && strings.TrimSpace(args[1]) == "": // as from an unset shell variable, which must not select a public server
-		return ops.Usage("the URL is empty: leave it out to use a preset")
+		return errmsg.New(ops.ErrUsage, remedy.Say("leave it out to use a preset"), "the URL is empty")
 	}
 	a.Name, a.URL, a.Protocol = args[0], strings.Join(args[1:], ""), catalog.Protocol(a.protocol)
 	for _, k := range a.kinds {

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	protocol "symkeep/internal/upstream"
 	"symkeep/ops"
 	"symkeep/ops/upstream"
@@ -35,7 +36,9 @@ func run[A any](t *testing.T, answer A, args ...string) (request, output string,
 	c.SilenceUsage = true
 	c.SetErr(&out)
 	c.SetArgs(append(args, "--server", node.URL))
-	status = ops.ExitCode(c.ExecuteContext(t.Context()))
+	err := c.ExecuteContext(t.Context())
+	status = ops.ExitCode(err)
+	out.WriteString(errmsg.RemedyOf(err).Text)
 	close(bodies)
 	return string(<-bodies), strings.Join(strings.Fields(out.String()), " "), status
 }

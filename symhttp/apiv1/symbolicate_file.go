@@ -33,6 +33,8 @@ type crashUpload struct {
 	groups  signature.Groups
 	rules   signature.Rules
 
+	longText string // name of the first file that was too large to search
+
 	// single and problem answer the first crash, or else the first file.
 	single   api.FileStacks
 	problem  error
@@ -95,15 +97,18 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 	if isSingle {
 		u.single, u.problem, u.hasCrash = out, err, c.Crash != nil
 	}
-	switch {
+	if c.TooLong {
+		u.longText = cmp.Or(u.longText, name)
+	}
+	switch noCrash := c.CrashRemedy.After(c.NoCrash); {
 	case err != nil && !errors.Is(err, catalog.ErrInvalid):
 		return err
 	case c.Other && !dumps.HasCrashName(name):
-		u.groups.Skip(name, c.NoCrash)
+		u.groups.Skip(name, noCrash)
 	case err != nil:
-		u.groups.Fail(name, cmp.Or(c.NoCrash, errmsg.Line(err)))
+		u.groups.Fail(name, cmp.Or(noCrash, errmsg.Line(err)))
 	case out.Stacks == nil:
-		u.groups.Fail(name, cmp.Or(c.NoCrash, out.NoStacks))
+		u.groups.Fail(name, cmp.Or(noCrash, out.NoStacks))
 	default:
 		u.groups.Add(name, out.Stacks)
 	}
@@ -120,7 +125,7 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 	}
 	all := u.groups.Result()
 	if s := u.single.Stacks; s != nil {
-		s.Notes = append(dumps.NoteLongTexts(all.Skipped), s.Notes...)
+		s.Notes = append(dumps.NoteLongText(u.longText), s.Notes...)
 	}
 	switch isSingle := u.groups.Files() == 1 || all.Crashes == 1 && len(all.Failed) == 0; {
 	case isSingle && !u.request.Group:
@@ -138,11 +143,15 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 // answerFile returns the stacks and the keys of one plain file.
 func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Content) (out api.FileStacks, err error) {
 	f := u.request
-	if !c.Other {
-		out.NoStacks = c.NoCrash
+	noCrash := errmsg.New(catalog.ErrInvalid, c.CrashRemedy, "%s: %s", name, c.NoCrash)
+	if c.NoCrash != "" && !c.Other {
+		out.NoStacks = errmsg.Line(noCrash)
 	}
-	if c.Crash == nil && c.Keys == nil && (c.Other || !f.Find) {
-		return out, errmsg.Errorf(catalog.ErrInvalid, "%s", cmp.Or(out.NoStacks, c.NoKeys, c.NoCrash))
+	switch isEmpty := c.Crash == nil && c.Keys == nil; {
+	case isEmpty && c.Other && c.NoKeys != "":
+		return out, errmsg.New(catalog.ErrInvalid, c.KeysRemedy, "%s", c.NoKeys)
+	case isEmpty && (c.Other || !f.Find):
+		return out, noCrash
 	}
 	if c.Keys != nil {
 		report, err := u.finder.reportFile(ctx, name, *c.Keys)
@@ -167,7 +176,7 @@ func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Conte
 	case err == nil && f.Find:
 		out.Crash = c.Crash.WithFrames(out.Stacks)
 	case out.Find != nil && (errors.Is(err, catalog.ErrInvalid) || errors.Is(err, catalog.ErrUnavailable)): // the keys are still of use
-		out.Stacks, out.NoStacks, err = nil, err.Error(), nil
+		out.Stacks, out.NoStacks, err = nil, errmsg.Line(err), nil
 	}
 	return out, err
 }

@@ -1,12 +1,12 @@
 package dumps
 
 import (
-	"errors"
 	"io"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/paste"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
@@ -16,7 +16,7 @@ import (
 const maxStrayText = 8 << 20
 
 // ErrLongText is the error about a large file among many that is no dump.
-var ErrLongText = errors.New("not a crash dump, and larger than 8 MiB: if it is a log that contains a crash, process it separately")
+var ErrLongText = errmsg.New(nil, remedy.Say("if it is a log that contains a crash, process it separately"), "not a crash dump, and larger than 8 MiB")
 
 // IsLongText reports whether a file of no known format is too large to search it among many.
 func IsLongText(r io.ReaderAt, size int64) bool {
@@ -34,14 +34,12 @@ func StartsLikeText(r io.ReaderAt) bool {
 	return symfile.IsText(paste.AsUTF8(head[:n]))
 }
 
-// NoteLongTexts returns a note if one of the skipped files was too large to search.
-func NoteLongTexts(skipped []api.UnreadFile) []string {
-	for _, f := range skipped {
-		if strings.Contains(f.Problem, ErrLongText.Error()) {
-			return []string{api.Shorten("large files were skipped, such as " + f.File + ": " + f.Problem)}
-		}
+// NoteLongText returns the note about the first file that was too large to search, or none if its name is empty.
+func NoteLongText(name string) []string {
+	if name == "" {
+		return nil
 	}
-	return nil
+	return []string{api.Shorten("large files were skipped, such as " + name + ": " + errmsg.Line(ErrLongText))}
 }
 
 // StartsLikeDump reports whether a file has the header of a minidump or a core dump, even if the rest is damaged.

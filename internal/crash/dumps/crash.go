@@ -9,7 +9,9 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/cfi"
 	"symkeep/internal/symfile/elf"
@@ -20,10 +22,21 @@ import (
 // Content has the results of ReadCrash and Read for an uploaded file, with their errors as text.
 type Content struct {
 	Crash   *api.Crash `json:"crash,omitempty"`
-	NoCrash string     `json:"no_crash,omitempty"`
-	Other   bool       `json:"other,omitempty"` // the error wraps ErrNoFrames
+	NoCrash string     `json:"no_crash,omitempty"` // without the name of the file
+	Other   bool       `json:"other,omitempty"`    // the error wraps ErrNoFrames or ErrLongText
+	TooLong bool       `json:"too_long,omitempty"` // the error wraps ErrLongText
 	Keys    *Subject   `json:"keys,omitempty"`
 	NoKeys  string     `json:"no_keys,omitempty"`
+
+	CrashRemedy remedy.Remedy `json:"crash_remedy,omitzero"`
+	KeysRemedy  remedy.Remedy `json:"keys_remedy,omitzero"`
+}
+
+// Unread returns the Content of a file from which no crash could be read.
+func Unread(err error) Content {
+	tooLong := errors.Is(err, ErrLongText)
+	other := tooLong || errors.Is(err, texts.ErrNoFrames)
+	return Content{NoCrash: api.WithoutFile(err).Error(), CrashRemedy: errmsg.RemedyOf(err), Other: other, TooLong: tooLong}
 }
 
 // ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks, the list of
@@ -34,7 +47,7 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 	case err != nil:
 	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
 		if c, err = minidumpCrash(r, size); errors.Is(err, minidump.ErrHeader) {
-			err = fmt.Errorf("%w: copy it again, or get another dump", err)
+			err = errmsg.New(nil, remedy.Say("copy it again, or get another dump"), "%w", err)
 		}
 	case id.Class == validate.ClassDump && id.Format == symfile.ELF:
 		if c, err = coreCrash(r, size); errors.Is(err, elf.ErrTruncated) {
@@ -46,19 +59,19 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 	case id.Class == validate.ClassDump:
 		err = errors.New("unsupported core dump format, expected a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed || container.IsLZ4(r):
-		err = errors.New("the file is compressed: decompress it first")
+		err = errmsg.New(nil, remedy.Say("decompress it first"), "the file is compressed")
 	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
-		err = errors.New("the legacy `.dump /f` format is not supported: open the dump in WinDbg and save it as a minidump with `.dump /ma`")
+		err = errmsg.New(nil, remedy.Say("open the dump in WinDbg and save it as a minidump with `.dump /ma`"), "the legacy `.dump /f` format is not supported")
 	case id.Class == validate.ClassContainer:
-		err = noCrashError("the file is an archive, expected a crash dump or crash report: extract it first")
+		err = errmsg.New(texts.ErrNoFrames, remedy.Say("extract it first"), "the file is an archive, expected a crash dump or crash report")
 	case id.Class == validate.ClassSymbol || id.Class == validate.ClassObject:
-		err = noCrashError("the file is a binary or symbol file, expected a crash dump or crash report: to upload symbols, use `symkeep push`")
+		err = errmsg.New(texts.ErrNoFrames, remedy.Say("to upload symbols, use `symkeep push`"), "the file is a binary or symbol file, expected a crash dump or crash report")
 	case size == 0:
-		err = noCrashError("the file is empty, expected a crash dump or crash report")
+		err = errmsg.Errorf(texts.ErrNoFrames, "the file is empty, expected a crash dump or crash report")
 	case isProfile(r, size):
-		err = noCrashError("the file is a profile, not a crash: download its symbols with `symkeep fetch`, and open it in a profiler")
+		err = errmsg.New(texts.ErrNoFrames, remedy.Say("download its symbols with `symkeep fetch`, and open it in a profiler"), "the file is a profile, not a crash")
 	case size > texts.MaxSize:
-		err = errors.New("not a crash dump, and larger than the 64 MiB limit for text: pass only the part that contains the crash")
+		err = errmsg.New(nil, remedy.Say("pass only the part that contains the crash"), "not a crash dump, and larger than the 64 MiB limit for text")
 	default:
 		var text []byte
 		if text, err = io.ReadAll(io.NewSectionReader(r, 0, size)); err == nil {
@@ -66,20 +79,15 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 		}
 	}
 	if err != nil {
-		return api.Crash{}, fmt.Errorf("%s: %w", name, err)
+		return api.Crash{}, &api.FileError{File: name, Err: err}
 	}
 	return c, nil
 }
 
 func cutCore(cause error) error {
-	return fmt.Errorf("the core dump is truncated or corrupt: %v: copy it again, or check `ulimit -c` and the free disk space on the machine that wrote it", cause)
+	return errmsg.New(nil, remedy.Say("copy it again, or check `ulimit -c` and the free disk space on the machine that wrote it"),
+		"the core dump is truncated or corrupt: %v", cause)
 }
-
-// A noCrashError is ErrNoFrames with a text that says what the file is.
-type noCrashError string
-
-func (e noCrashError) Error() string { return string(e) }
-func (noCrashError) Unwrap() error   { return texts.ErrNoFrames }
 
 func startsWith(r io.ReaderAt, magic string) bool {
 	b := make([]byte, len(magic))
@@ -182,7 +190,8 @@ func dumpCrash(system string, p *cfi.Process, modules []api.CrashModule, memory 
 	case len(p.Threads) == 0:
 		return c, errors.New("the dump contains no threads")
 	case cfi.ArchOf(p.Arch) == nil:
-		return c, fmt.Errorf("unsupported CPU architecture %q, expected x86, x64 or arm64: download the symbols with `symkeep fetch` and open the dump in a debugger", p.Arch)
+		return c, errmsg.New(nil, remedy.Say("download the symbols with `symkeep fetch` and open the dump in a debugger"),
+			"unsupported CPU architecture %q, expected x86, x64 or arm64", p.Arch)
 	case len(p.Threads) > api.MaxCrashThreads || len(modules) > api.MaxCrashModules:
 		return c, fmt.Errorf("the dump contains %d threads and %d modules, but the limits are %d and %d", len(p.Threads), len(modules), api.MaxCrashThreads, api.MaxCrashModules)
 	}

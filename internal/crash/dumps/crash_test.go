@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/symfiletest"
 )
 
@@ -79,12 +80,12 @@ func TestReadCrashNamesOtherFiles(t *testing.T) {
 		{string(symfiletest.PE{}.Bytes()), "the file is a binary or symbol file", true},
 		{"PK\x05\x06" + strings.Repeat("\x00", 18), "the file is an archive", true},
 		{"\x04\x22\x4d\x18\x64\x40", "the file is compressed", false},
-		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, expected 32 bytes: corrupt minidump: copy it again", false},
+		{"MDMP\x93\xa7", "header at 0x0: found the end at 6, expected 32 bytes: corrupt minidump; copy it again", false},
 		{coreWithoutNotes(), "the core dump is truncated or corrupt: note segment", false},
 		{"PAGEDU64\x0f\x00", "header at 0x0: found the end", false},
 		{"USERDU64\x0a\x00", "the legacy `.dump /f` format", false},
 	} {
-		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(err.Error(), "crash: "+tt.want) || errors.Is(err, texts.ErrNoFrames) != tt.noFrames {
+		if _, err := readCrash([]byte(tt.file)); err == nil || !strings.HasPrefix(errmsg.Line(err), "crash: "+tt.want) || errors.Is(err, texts.ErrNoFrames) != tt.noFrames {
 			t.Errorf("ReadCrash(%.10q): %v, want %q", tt.file, err, tt.want)
 		}
 	}
@@ -101,4 +102,17 @@ func FuzzReadCrash(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestUnread expects that the name of a file never decides anything, even if it reads like a message.
+func TestUnread(t *testing.T) {
+	name := dumps.ErrLongText.Error()
+	_, err := dumps.ReadCrash(strings.NewReader("USERDUMP"), 8, name, texts.ExactOffsets)
+	got := dumps.Unread(err)
+	if got.NoCrash != "the legacy `.dump /f` format is not supported" || got.CrashRemedy.IsZero() || got.Other || got.TooLong {
+		t.Errorf("Unread(%v) = %+v, want the text without the name, and a remedy", err, got)
+	}
+	if got := dumps.Unread(dumps.ErrLongText); !got.Other || !got.TooLong {
+		t.Errorf("Unread(ErrLongText) = %+v, want another kind of file that is too long", got)
+	}
 }

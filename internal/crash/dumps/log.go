@@ -2,7 +2,6 @@ package dumps
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ func logSubject(path string, r io.Reader) (s Subject, err error) {
 		err = ErrLongLog
 	}
 	if err != nil {
-		return s, fmt.Errorf("%s: %w", path, err)
+		return s, &api.FileError{File: path, Err: err}
 	}
 	return FromText(path, data)
 }
@@ -78,7 +77,7 @@ func FromText(name string, data []byte) (s Subject, err error) {
 		previous, previousMayHaveID = line, lineMayHaveID
 	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: not a symbol file, binary or crash dump, and contains no lookup paths or build IDs", name)
+		return s, &api.FileError{File: name, Err: errors.New("not a symbol file, binary or crash dump, and contains no lookup paths or build IDs")}
 	}
 	return s, nil
 }

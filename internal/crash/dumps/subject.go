@@ -9,7 +9,6 @@ package dumps
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,8 @@ import (
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/profiles"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symfile/minidump"
@@ -55,7 +56,7 @@ type Module struct {
 func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	id, err := validate.Identify(f, size, validate.ServedName(filepath.ToSlash(path), catalog.Digest{}))
 	if err != nil {
-		return s, fmt.Errorf("%s: %w", path, err)
+		return s, &api.FileError{File: path, Err: err}
 	}
 	switch {
 	case id.Class == validate.ClassDump && id.Format == symfile.Minidump:
@@ -71,7 +72,7 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	case id.Class == validate.ClassDump:
 		err = errors.New("unsupported core dump format, expected a minidump or an ELF core dump")
 	case id.Class == validate.ClassCompressed:
-		err = errors.New("the file is compressed: decompress it first")
+		err = errmsg.New(nil, remedy.Say("decompress it first"), "the file is compressed")
 	case id.Class == validate.ClassUnknown || id.Format == symfile.Markup: // a JSON file may be a crash report
 		if s, err = profileSubject(f, size); err != nil {
 			break
@@ -86,7 +87,7 @@ func Read(f *os.File, size int64, path string) (s Subject, err error) {
 	default:
 		return ownKeys(path, id)
 	}
-	return s, fmt.Errorf("%s: %w", path, err)
+	return s, &api.FileError{File: path, Err: err}
 }
 
 // ownKeys returns the keys of a symbol file or program, each with the path that people should see. It omits
@@ -107,7 +108,9 @@ func ownKeys(path string, id validate.Identity) (Subject, error) {
 		s.Queries = append(s.Queries, api.FindQuery{Q: k.Key.Query(), Name: symid.BaseName(path)})
 	}
 	if len(s.Queries) == 0 {
-		return s, fmt.Errorf("%s: debuggers cannot request this file, even if it was pushed, because it has no key: run `symkeep check FILE` on it for details", path)
+		err := errmsg.New(nil, remedy.Say("run `symkeep check FILE` on it for details"),
+			"debuggers cannot request this file, even if it was pushed, because it has no key")
+		return s, &api.FileError{File: path, Err: err}
 	}
 	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
 )
@@ -245,7 +246,7 @@ func TestKernelDumps(t *testing.T) {
 		`C:\Windows\Minidump`: slices.Concat(good[:0xf98], []byte{6}, good[0xf99:]),
 		"list of drivers":     good[:len(good)-1],
 	} {
-		if _, err := readCrash(dump); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := readCrash(dump); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("ReadCrash: %v, want %q", err, want)
 		}
 	}

@@ -6,16 +6,17 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
 	"os"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/files/walk"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
@@ -162,7 +163,8 @@ func (u *unpacker) copy(to *os.File, from io.Reader) (size int64, _ error) {
 		}
 		if isDump = isDump || size == 0 && IsDump(u.block[:n]); !isDump || !bytes.Equal(u.block[:n], emptyBlock[:n]) {
 			if u.room -= int64(n); u.room < 0 && !isDump || u.room < -dumpAllowance {
-				return 0, fmt.Errorf("the file expands to more than %d times its compressed size: decompress it first", container.DefaultLimits().Ratio)
+				return 0, errmsg.New(nil, remedy.Say("decompress it first"),
+					"the file expands to more than %d times its compressed size", container.DefaultLimits().Ratio)
 			}
 			if err := u.dir.WriteAt(to, u.block[:n], size); err != nil {
 				return 0, err

@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // OpenPipe makes a pipe, a device or standard input ("-") seekable by copying it to a temporary file. The caller must call ClosePipe.
@@ -61,7 +63,7 @@ func readPiped(ctx context.Context, pipe io.Reader, tmp io.Writer) (int64, error
 		}
 	}
 	if size == 0 {
-		return 0, errors.New("no input, expected a crash dump or crash report: if the program prints the crash to stderr, add 2>&1 before the pipe")
+		return 0, errmsg.New(nil, remedy.Say("if the program prints the crash to stderr, add 2>&1 before the pipe"), "no input, expected a crash dump or crash report")
 	}
 	return size, nil
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"symkeep/internal/errmsg"
 )
 
 func TestPipe(t *testing.T) {
@@ -16,7 +18,7 @@ func TestPipe(t *testing.T) {
 	if n, err := readPiped(t.Context(), strings.NewReader("app.dll+0x10\r\n"), io.Discard); err != nil || n != 14 {
 		t.Errorf("readPiped = %d, %v, want 14 bytes", n, err)
 	}
-	if _, err := readPiped(t.Context(), strings.NewReader(""), io.Discard); err == nil || !strings.Contains(err.Error(), "2>&1") {
+	if _, err := readPiped(t.Context(), strings.NewReader(""), io.Discard); err == nil || !strings.Contains(errmsg.Line(err), "2>&1") {
 		t.Errorf("readPiped of nothing: %v, want a hint at standard error", err)
 	}
 	silent, w := io.Pipe()

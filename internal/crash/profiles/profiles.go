@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -35,7 +37,7 @@ const (
 	maxPath     = 4096 // PATH_MAX of Linux
 )
 
-var errTooMany = fmt.Errorf("the profile references more than %d executables and libraries: record fewer processes", maxMappings)
+var errTooMany = errmsg.New(nil, remedy.Say("record fewer processes"), "the profile references more than %d executables and libraries", maxMappings)
 
 // Read returns the mappings of an uncompressed profile, each once. For other files it returns the format 0 and no error.
 func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
@@ -45,7 +47,7 @@ func Read(r io.ReaderAt, size int64) (Format, []Mapping, error) {
 	if order := perfOrders[string(magic[:])]; order != nil {
 		err := recording{in, order, found}.read()
 		if err != nil && !errors.Is(err, errTooMany) {
-			err = fmt.Errorf("the perf recording is truncated or corrupt: %v: copy it again after perf has exited", err)
+			err = errmsg.New(nil, remedy.Say("copy it again after perf has exited"), "the perf recording is truncated or corrupt: %v", err)
 		}
 		return Perf, found.list, err
 	}

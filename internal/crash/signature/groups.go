@@ -72,16 +72,12 @@ func (g *Groups) Add(file string, s *api.Stacks) {
 
 // Fail adds a file that is or may contain a crash, but has no stacks. The problem may begin with the name of the file.
 func (g *Groups) Fail(file, problem string) {
-	g.all.Failed = append(g.all.Failed, unread(file, problem))
+	g.all.Failed = append(g.all.Failed, api.UnreadFile{File: file, Problem: problem})
 }
 
 // Skip is Fail for a file that is no crash.
 func (g *Groups) Skip(file, problem string) {
-	g.all.Skipped = append(g.all.Skipped, unread(file, problem))
-}
-
-func unread(file, problem string) api.UnreadFile {
-	return api.UnreadFile{File: file, Problem: strings.TrimPrefix(problem, file+": ")}
+	g.all.Skipped = append(g.all.Skipped, api.UnreadFile{File: file, Problem: problem})
 }
 
 // Merge adds the Result of other groups.

@@ -9,6 +9,8 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/paste"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -58,7 +60,8 @@ func (r *Rules) Read(file io.Reader) error {
 		text.WriteString(line + "\n")
 	}
 	if len(data) > maxRulesFile || text.Len() > maxRules {
-		return fmt.Errorf("the rules exceed the limit of %d bytes (%d including comments): use * to match several names with one rule", maxRules, maxRulesFile)
+		return errmsg.New(nil, remedy.Say("use * to match several names with one rule"),
+			"the rules exceed the limit of %d bytes (%d including comments)", maxRules, maxRulesFile)
 	}
 	patterns := map[string]*regexp.Regexp{}
 	for kind, list := range alternatives {

@@ -130,6 +130,6 @@ func (t *crashlyticsReader) place() {
 		}
 	}
 	if t.absolute {
-		t.lacks("the Crashlytics export does not include module base addresses: export it again, or use the crash report from the device")
+		t.lacks("the Crashlytics export does not include module base addresses", "export it again, or use the crash report from the device")
 	}
 }

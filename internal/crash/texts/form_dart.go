@@ -85,7 +85,7 @@ func (t *dartReader) frame(line string) bool {
 		t.trace.os = cmp.Or(t.trace.os, "ios") // on other systems, a frame has its linked address too
 		f.Module, f.Symbol, f.Offset = t.moduleIndex(t.trace.module(unit), 0, 0), symbol, parseHex(offset)
 	default:
-		t.lacks("the Dart stack trace has no base address: include its header, with the lines build_id and isolate_dso_base")
+		t.lacks("the Dart stack trace has no base address", "include its header, with the lines build_id and isolate_dso_base")
 	}
 	t.add(number, f)
 	return true

@@ -10,6 +10,8 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/paste"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -254,8 +256,8 @@ func hasNativeStack(lines string) bool {
 }
 
 var (
-	errNoTokens = errors.New("a .NET stack trace without IL offsets, which are required to find source lines: target .NET 6 or " +
-		"later and enable Switch.System.Diagnostics.StackTrace.ShowILOffsets, for example with the MSBuild kit's SymkeepTraces property")
+	errNoTokens = errmsg.New(nil, remedy.Say("target .NET 6 or later and enable Switch.System.Diagnostics.StackTrace.ShowILOffsets, for example with the MSBuild kit's SymkeepTraces property"),
+		"a .NET stack trace without IL offsets, which are required to find source lines")
 	errMono = errors.New("a Mono stack trace, which symkeep does not support because its frames include no assembly names or method tokens")
 )
 
@@ -268,7 +270,7 @@ func (t tokenlessReader) frame(line string) bool {
 		t.note("the input contains " + errMono.Error())
 	} else if dotnetNames.match(line) != nil {
 		t.lack = errNoTokens
-		t.note("the input contains " + errNoTokens.Error())
+		t.note("the input contains " + errmsg.Line(errNoTokens))
 	}
 	return false
 }

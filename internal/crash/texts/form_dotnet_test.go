@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/paste/pastetest"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/fulltest"
 )
 
@@ -49,7 +50,7 @@ func describeTrace(t *testing.T, text string) string {
 		err = c.Validate()
 	}
 	if err != nil {
-		return err.Error()
+		return errmsg.Line(err)
 	}
 	var b strings.Builder
 	for _, thread := range c.Threads {

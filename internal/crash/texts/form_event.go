@@ -7,6 +7,8 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -55,13 +57,13 @@ type eventReader struct {
 	seen     map[signature]bool
 }
 
-const partialEvent = "the Windows event is missing the exception code or fault offset: copy the whole event, or collect a crash dump"
+const partialEvent, copyEvent = "the Windows event is missing the exception code or fault offset", "copy the whole event, or collect a crash dump"
 
 func newEventReader(t *crashText) reader {
 	r := &eventReader{crashText: t, seen: map[signature]bool{}}
 	t.atEnd = append(t.atEnd, func() {
 		if r.begun && t.frames == 0 {
-			t.lacks(partialEvent)
+			t.lacks(partialEvent, copyEvent)
 		}
 	})
 	return r
@@ -104,7 +106,7 @@ func (t *eventReader) frame(line string) (found bool) {
 func (t *eventReader) context(line string) bool {
 	isReport := strings.HasPrefix(line, "EventType=")
 	if isReport && t.lack == nil {
-		t.lack = fmt.Errorf("the Windows error report of type %.40q contains no module and offset: collect a crash dump", line[len("EventType="):])
+		t.lack = errmsg.New(nil, remedy.Say("collect a crash dump"), "the Windows error report of type %.40q contains no module and offset", line[len("EventType="):])
 	}
 	return isReport
 }
@@ -167,10 +169,10 @@ func (t *eventReader) addSignature(s signature) {
 	case !t.faulting || t.seen[key] || len(s[sigStamp]) != 8 && s[sigStamp] != "":
 		return
 	case !strings.Contains(name, "."):
-		t.lacks(fmt.Sprintf("the Windows event lists %.40q instead of the faulting module: collect a crash dump", name))
+		t.lacks(fmt.Sprintf("the Windows event lists %.40q instead of the faulting module", name), "collect a crash dump")
 		return
 	case !hasCode || digits != 8 && digits != 16 || offset == 0 || offset >= 1<<32:
-		t.lacks(partialEvent)
+		t.lacks(partialEvent, copyEvent)
 		return
 	}
 	t.seen[key] = true // the Event Viewer copies an event as text and as XML

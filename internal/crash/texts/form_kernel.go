@@ -2,10 +2,11 @@ package texts
 
 import (
 	"cmp"
-	"errors"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // The line with which Linux on x86 and x64 logs a fault of a process. It has one frame, and no id. It counts from the mapping of the code,
@@ -47,7 +48,7 @@ func (t *kernelReader) frame(line string) bool {
 		mapping = kernelMapping.match(next)
 	}
 	if mapping == nil {
-		t.lacks("the kernel log line contains no file name, so either the line is truncated or the process jumped to an invalid address: use a core dump")
+		t.lacks("the kernel log line contains no file name, so either the line is truncated or the process jumped to an invalid address", "use a core dump")
 	} else if start, size := parseHex(mapping[3]), parseHex(mapping[4]); f.Offset-start < size {
 		f.Within = api.CodeRange{Size: size, Offset: f.Offset - start}
 		f.Module, f.Offset = t.moduleIndex(elfModule(mapping[1], ""), 0, 0), cmp.Or(parseHex(mapping[2]), f.Within.Offset)
@@ -67,4 +68,4 @@ func (t *kernelReader) context(line string) bool {
 	return found
 }
 
-var errKernelOfARM = errors.New("this kernel message lists registers, but does not identify the file that crashed: use a core dump")
+var errKernelOfARM = errmsg.New(nil, remedy.Say("use a core dump"), "this kernel message lists registers, but does not identify the file that crashed")

@@ -98,7 +98,7 @@ func (t *unityReader) context(line string) bool {
 	case strings.Contains(line, "== END OF STACKTRACE"):
 		t.endStack()
 	case strings.Contains(line, unitySignal):
-		t.lacks("Unity logs from Linux and macOS do not include base addresses: use the core dump or the operating system's crash report")
+		t.lacks("Unity logs from Linux and macOS do not include base addresses", "use the core dump or the operating system's crash report")
 	default:
 		return false
 	}

@@ -2,13 +2,14 @@ package texts
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -111,7 +112,7 @@ func (t *unrealReader) portableFrame(name string, base, offset api.Hex) {
 	const unknown = 0xffffffff
 	f := api.CrashFrame{Module: -1, Offset: base + offset}
 	if offset == unknown {
-		f.Offset, t.lack = 0, errors.New("the Unreal call stack contains no module names: use the minidump in the same directory")
+		f.Offset, t.lack = 0, errmsg.New(nil, remedy.Say("use the minidump in the same directory"), "the Unreal call stack contains no module names")
 	} else if name != "" {
 		if t.crash.System.OS == "Linux" && strings.HasPrefix(name, "lib") && !strings.Contains(name, ".so") { // Unreal omits the extension
 			name += ".so"

@@ -4,7 +4,6 @@ package texts
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +11,8 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/loaded"
 	"symkeep/internal/crash/paste"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // MaxSize bounds a crash report or log, in bytes.
@@ -36,7 +37,7 @@ var ErrNoFrames = errors.New("no stack frame found: expected a minidump, an ELF 
 func CrashFromText(name string, data []byte, offsets Offsets) (api.Crash, error) {
 	c, err := parseCrash(data, offsets)
 	if err != nil {
-		return api.Crash{}, fmt.Errorf("%s: %w", name, err)
+		return api.Crash{}, &api.FileError{File: name, Err: err}
 	}
 	c.Info.Time = timeOf(data)
 	return c, nil
@@ -54,7 +55,7 @@ func (p pasted) asJSON() []string { return []string{p.raw, withoutPrefixes(p.pla
 
 func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 	if len(data) > MaxSize {
-		return api.Crash{}, errors.New("the text is larger than 64 MiB: pass only the part that contains the crash")
+		return api.Crash{}, errmsg.New(nil, remedy.Say("pass only the part that contains the crash"), "the text is larger than 64 MiB")
 	}
 	plain := paste.PlainText(data)
 	if lacksFrames(plain, offsets) {
@@ -231,7 +232,8 @@ func (t *crashText) moduleIndex(m loaded.Module, base, size api.Hex) int {
 
 func (t *crashText) tooLarge() error {
 	if t.frames > api.MaxCrashFrames || len(t.crash.Threads) > api.MaxCrashThreads || len(t.crash.Modules) > api.MaxCrashModules || len(t.placed)+len(t.memory.regions) > api.MaxCrashModules {
-		return fmt.Errorf("the input contains more than %d frames, %d stacks or %d modules: pass only the part that contains the crash", api.MaxCrashFrames, api.MaxCrashThreads, api.MaxCrashModules)
+		return errmsg.New(nil, remedy.Say("pass only the part that contains the crash"),
+			"the input contains more than %d frames, %d stacks or %d modules", api.MaxCrashFrames, api.MaxCrashThreads, api.MaxCrashModules)
 	}
 	return nil
 }
@@ -269,10 +271,10 @@ func (t *crashText) hasLines() bool {
 }
 
 // lacks is note for a lack that is also the error if no frame has a module.
-func (t *crashText) lacks(text string) {
-	t.note(text)
-	t.lack = cmp.Or(t.lack, errors.New(api.Shorten(text)))
+func (t *crashText) lacks(text, advice string) {
+	t.note(text + ": " + advice)
+	t.lack = cmp.Or(t.lack, errmsg.New(nil, remedy.Say("%s", advice), "%s", api.Shorten(text)))
 }
 
-var errNoModules = errors.New("none of the frames has a module offset: include the module list (such as Visual Studio's Modules " +
-	"window), or run the sanitizer with symbolize=0")
+var errNoModules = errmsg.New(nil, remedy.Say("include the module list (such as Visual Studio's Modules window), or run the sanitizer with symbolize=0"),
+	"none of the frames has a module offset")

@@ -1,15 +1,17 @@
 package texts
 
 import (
-	"errors"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An Android ANR ("application not responding") trace prints native frames as a tombstone does. Reading it as one would silently drop
 // the Java frames, which usually show why the main thread is blocked.
 
-var errANR = errors.New(`an Android ANR trace, which symkeep cannot read: the "main" thread's Java frames show where the app is blocked; ` +
-	`to symbolicate native frames, pass only the "#00 pc ..." lines of one thread`)
+var errANR = errmsg.New(nil, remedy.Say(`to symbolicate native frames, pass only the "#00 pc ..." lines of one thread`),
+	`an Android ANR trace, which symkeep cannot read: the "main" thread's Java frames show where the app is blocked`)
 
 // anrMainThread matches the heading in a trace from the device, such as `"main" prio=5 tid=1 Blocked`, and from the Play Console.
 var anrMainThread = newForm(`"main" `, `"main" (?:prio=\d+ )?tid=\d+ \w`)

@@ -2,12 +2,13 @@ package texts
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/loaded"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -80,11 +81,11 @@ func (b *baseTable) place() {
 			*f = api.CrashFrame{Module: -1, Text: api.Shorten(at.line)}
 		}
 		if !loaded.IsVendorModule(at.name) {
-			t.lacks(fmt.Sprintf("the input does not include the base address of %.100s: %s", at.name, b.advice))
+			t.lacks(fmt.Sprintf("the input does not include the base address of %.100s", at.name), b.advice)
 		}
 	}
 	if len(b.frames) > 0 {
-		t.lack = cmp.Or(t.lack, errors.New("the input does not include base addresses: "+b.advice))
+		t.lack = cmp.Or(t.lack, errmsg.New(nil, remedy.Say("%s", b.advice), "the input does not include base addresses"))
 	}
 }
 

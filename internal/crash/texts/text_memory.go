@@ -122,7 +122,7 @@ func (t *crashText) nextProcess() {
 
 // endProcess gives the waiting frames their modules.
 func (t *crashText) endProcess() {
-	const noBase = "the input does not include the base address of a module in the stack trace: "
+	const noBase = "the input does not include the base address of a module in the stack trace"
 	t.resolveSigned()
 	m := t.memory
 	regions, bareMetal := newRegionIndex(m.regions), t.mayBeBareMetal()
@@ -136,11 +136,11 @@ func (t *crashText) endProcess() {
 		case isFixed(f.Offset):
 			f.Module, f.Linked = t.moduleIndex(elfModule(cmp.Or(at.path, m.program, api.UnnamedProgram), ""), 0, 0), true
 		case bareMetal && f.Offset > 0:
-			t.lacks(outsideFixed)
+			t.lacks("absolute addresses are resolved only between 64 KiB and 1 GiB", outsideFixedAdvice)
 		case f.Offset >= endOfFixed && loaded.IsVendorModule(at.path):
-			t.note(noBase + at.advice)
+			t.note(noBase + ": " + at.advice)
 		case f.Offset >= endOfFixed:
-			t.lacks(noBase + at.advice)
+			t.lacks(noBase, at.advice)
 		case f.Offset < firstFixed && f.Offset > 0 && f.Return:
 			f.Guess = "there is no code at this address, so the tool that printed the stack trace failed to unwind here"
 		}
@@ -149,7 +149,7 @@ func (t *crashText) endProcess() {
 	t.memory = memory{}
 }
 
-const outsideFixed = "absolute addresses are resolved only between 64 KiB and 1 GiB: for firmware or a kernel, load its ELF file in gdb " +
+const outsideFixedAdvice = "for firmware or a kernel, load its ELF file in gdb " +
 	"and repeat the backtrace; for a process, add the output of `info files` from the same gdb session"
 
 // mayBeBareMetal reports whether the waiting frames may be from gdb's backtrace of firmware or a kernel, which have no memory map.

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/crash/paste/pastetest"
 	"symkeep/internal/crash/texts"
+	"symkeep/internal/errmsg"
 )
 
 // describe returns one line for the system and the reason of a crash, and one for each stack. A frame has the form
@@ -168,6 +169,9 @@ var crashTexts = map[string]sample{
 func stacksIn(text string) string {
 	c, err := texts.CrashFromText("crash", []byte(text), texts.ExactOffsets)
 	if err != nil {
+		if r := errmsg.RemedyOf(err); !r.IsZero() {
+			return err.Error() + ": " + r.Text // as in a note
+		}
 		return err.Error()
 	}
 	return describe(c)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
@@ -105,7 +107,7 @@ func (w *walk) readCabinet() (*cabinet, error) {
 	le := binary.LittleEndian
 	folders, files, flags := int(le.Uint16(head[26:])), int(le.Uint16(head[28:])), le.Uint16(head[30:])
 	if flags&(cabPrev|cabNext) != 0 {
-		return nil, unsupported("the file is part of a multi-volume cabinet: create a single cabinet, or push the extracted files")
+		return nil, errmsg.New(ErrUnsupported, remedy.Say("create a single cabinet, or push the extracted files"), "the file is part of a multi-volume cabinet")
 	}
 	c, off, folderReserve := &cabinet{}, int64(cabHead), int64(0)
 	if flags&cabReserve != 0 {
@@ -160,7 +162,7 @@ func readFileEntry(r *bufio.Reader) (f fileEntry, err error) {
 	le := binary.LittleEndian
 	f = fileEntry{size: le.Uint32(b[:]), off: le.Uint32(b[4:]), folder: int(le.Uint16(b[8:])), name: strings.ReplaceAll(string(name), `\`, "/")}
 	if f.folder >= 0xfffd {
-		return f, unsupported("file %q continues in another cabinet: create a single cabinet instead", f.name)
+		return f, errmsg.New(ErrUnsupported, remedy.Say("create a single cabinet instead"), "file %q continues in another cabinet", f.name)
 	}
 	return f, nil
 }
@@ -181,7 +183,7 @@ func (w *walk) openFolder(c *cabinet, no int) (*folderReader, error) {
 	case 1:
 		r.decoder = &mszipFrames{}
 	case 2:
-		return nil, unsupported("compressed with Quantum: recreate it with `makecab /D CompressionType=MSZIP`, or push the extracted files")
+		return nil, errmsg.New(ErrUnsupported, remedy.Say("recreate it with `makecab /D CompressionType=MSZIP`, or push the extracted files"), "Quantum compression is not supported")
 	case 3:
 		d, err := newLZX(int(f.method >> 8 & 0x1f))
 		if err != nil {
@@ -189,7 +191,7 @@ func (w *walk) openFolder(c *cabinet, no int) (*folderReader, error) {
 		}
 		r.decoder = d
 	default:
-		return nil, unsupported("compression method %#x", f.method)
+		return nil, unsupported("compression method %#x is not supported", f.method)
 	}
 	return r, nil
 }
@@ -230,7 +232,7 @@ func (r *folderReader) block() ([]byte, error) {
 	le := binary.LittleEndian
 	sum, n, raw := le.Uint32(head[:]), int(le.Uint16(head[4:])), int(le.Uint16(head[6:]))
 	if raw == 0 {
-		return nil, unsupported("a data block continues in another cabinet: create a single cabinet instead")
+		return nil, errmsg.New(ErrUnsupported, remedy.Say("create a single cabinet instead"), "a data block continues in another cabinet")
 	}
 	if raw > cabFrame {
 		return nil, damaged("data block: %d uncompressed bytes, but the limit is %d", raw, cabFrame)

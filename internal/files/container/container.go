@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 )
@@ -33,7 +35,7 @@ func damaged(format string, args ...any) error {
 }
 
 func unsupported(format string, args ...any) error {
-	return fmt.Errorf(format+": %w", append(args, ErrUnsupported)...)
+	return errmsg.Errorf(ErrUnsupported, format, args...)
 }
 
 // A Source is one container to open.
@@ -309,5 +311,5 @@ func unpackedName(name string) string {
 }
 
 func (w *walk) oldCompress() error {
-	return unsupported("%s was compressed with Microsoft's COMPRESS.EXE: expand it, or recompress it with makecab", w.name)
+	return errmsg.New(ErrUnsupported, remedy.Say("expand it, or recompress it with makecab"), "%s was compressed with Microsoft's COMPRESS.EXE", w.name)
 }

@@ -105,7 +105,7 @@ func (w *walk) installer() func(*walk) error {
 	if kind == "" {
 		return nil
 	}
-	return func(*walk) error { return unsupported("it is %s", kind) }
+	return func(*walk) error { return unsupported("symkeep cannot open it, because it is %s", kind) }
 }
 
 // dataKind describes an unsupported container that is not a binary, such as "an ISO image". It returns "" for other files.

@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
@@ -129,7 +131,7 @@ func readCPIO(r *bufio.Reader) (h cpioHeader, err error) {
 	switch magic := string(b[:6]); magic {
 	case "070701", "070702":
 	case "07070X":
-		return h, unsupported("the rpm contains a file larger than 4 GiB: push the extracted files")
+		return h, errmsg.New(ErrUnsupported, remedy.Say("push the extracted files"), "the rpm contains a file larger than 4 GiB")
 	default:
 		return h, damaged("magic: found %q, expected 070701", magic)
 	}

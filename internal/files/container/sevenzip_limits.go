@@ -14,6 +14,8 @@ import (
 
 	"github.com/ulikunitz/xz/lzma"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
@@ -126,7 +128,7 @@ func (h *sevenZipHeader) decode() {
 		case coders[0].method == methodLZMA2:
 			return lzma.Reader2Config{DictCap: max(int(size), lzma.MinDictCap)}.NewReader2(packed)
 		}
-		return nil, unsupported("%s: its header is not compressed with LZMA: recreate the archive with 7-Zip", h.w.name)
+		return nil, errmsg.New(ErrUnsupported, remedy.Say("recreate the archive with 7-Zip"), "%s: its header is not compressed with LZMA", h.w.name)
 	})
 	h.r, h.err = bufio.NewReader(io.LimitReader(guarded{r}, int64(size))), err
 }
@@ -170,11 +172,12 @@ func (h *sevenZipHeader) folders() (last []coder) {
 			window += h.window(c)
 		}
 		if window > sevenZipWindow {
-			h.fail(fmt.Errorf("%w: recreate the archive with -md=256m or less", &LimitError{"bytes in the 7z dictionary", sevenZipWindow, window}))
+			h.fail(errmsg.New(nil, remedy.Say("recreate the archive with -md=256m or less"), "%w", &LimitError{"bytes in the 7z dictionary", sevenZipWindow, window}))
 		}
 		h.windows += window
 		if h.windows > DefaultLimits().Bytes { // clearing them takes time
-			h.fail(fmt.Errorf("%w: recreate the archive with -ms=on", &LimitError{"bytes in all 7z dictionaries combined", DefaultLimits().Bytes, h.windows}))
+			h.fail(errmsg.New(nil, remedy.Say("recreate the archive with -ms=on"),
+				"%w", &LimitError{"bytes in all 7z dictionaries combined", DefaultLimits().Bytes, h.windows}))
 		}
 	}
 	return last
@@ -217,9 +220,9 @@ func (h *sevenZipHeader) window(c coder) int64 {
 	case c.method == methodLZMA2 && len(p) == 1 && p[0] <= 40:
 		return int64(2|p[0]&1) << (p[0]/2 + 11)
 	case c.method == methodAES:
-		h.fail(unsupported("%s is encrypted: recreate the archive without a password", h.w.name))
+		h.fail(errmsg.New(ErrUnsupported, remedy.Say("recreate the archive without a password"), "%s is encrypted", h.w.name))
 	case !slices.Contains(smallMethods, c.method):
-		h.fail(unsupported("%s uses 7z compression method %x: recreate the archive with -m0=lzma2 -mf=off", h.w.name, c.method))
+		h.fail(errmsg.New(ErrUnsupported, remedy.Say("recreate the archive with -m0=lzma2 -mf=off"), "%s uses the unsupported 7z compression method %x", h.w.name, c.method))
 	}
 	return 0
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/testenv/tooltest"
@@ -73,7 +74,7 @@ func wantMembers(t *testing.T, what string, b []byte, want []member) {
 
 func wantRefusal(t *testing.T, name string, b []byte, l container.Limits, text string) {
 	t.Helper()
-	if _, err := walk(name, b, l); !container.Faulty(err) || !strings.Contains(err.Error(), text) {
+	if _, err := walk(name, b, l); !container.Faulty(err) || !strings.Contains(errmsg.Line(err), text) {
 		t.Errorf("walk(%s of %d bytes) = %v, want a refusal with %q", name, len(b), err, text)
 	}
 }

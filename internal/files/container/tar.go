@@ -112,7 +112,7 @@ func (w *walk) debData(ext string, r io.Reader) error {
 	case ext == "":
 		return w.tar(bufio.NewReaderSize(r, 64<<10))
 	case !ok:
-		return unsupported("%s: deb: data.tar%s", w.name, path.Clean(ext))
+		return unsupported("%s: deb: data.tar%s is not supported", w.name, path.Clean(ext))
 	}
 	return w.decompress(f, r, func(r *bufio.Reader) error { return w.tar(r) })
 }

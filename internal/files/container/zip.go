@@ -14,6 +14,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/therootcompany/xz"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
@@ -97,13 +99,13 @@ func (w *walk) zipMember(f *zip.File, name string) error {
 	}()
 	return w.member(name, int64(f.UncompressedSize64), &lateReader{open: func() (io.Reader, error) {
 		if f.Flags&encrypted != 0 {
-			return nil, unsupported("%s: zip: member %q is encrypted: recreate the archive without a password", w.name, name)
+			return nil, errmsg.New(ErrUnsupported, remedy.Say("recreate the archive without a password"), "%s: zip: member %q is encrypted", w.name, name)
 		}
 		var err error
 		opened, err = f.Open()
 		switch {
 		case errors.Is(err, zip.ErrAlgorithm):
-			return nil, unsupported("%s: zip: member %q uses compression method %d: recreate the archive with deflate", w.name, name, f.Method)
+			return nil, errmsg.New(ErrUnsupported, remedy.Say("recreate the archive with deflate"), "%s: zip: member %q uses the unsupported compression method %d", w.name, name, f.Method)
 		case err != nil:
 			return nil, w.fault("%s: zip: member %q: %v", w.name, name, err)
 		}

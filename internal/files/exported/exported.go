@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -149,10 +151,10 @@ const maxContents = catalog.MaxFiles << 10
 // Read decodes a contents file, and rejects paths that lead out of the package directory.
 func Read(r io.Reader) (c Contents, err error) {
 	if err := json.NewDecoder(io.LimitReader(r, maxContents)).Decode(&c); err != nil {
-		return c, fmt.Errorf("the file is corrupt: %v: run `symkeep fetch` again", err)
+		return c, errmsg.New(nil, remedy.Say("run `symkeep fetch` again"), "the file is corrupt: %v", err)
 	}
 	if c.Format != format {
-		return c, fmt.Errorf("unsupported export format %d, expected %d: use the symkeep version that created the export", c.Format, format)
+		return c, errmsg.New(nil, remedy.Say("use the symkeep version that created the export"), "unsupported export format %d, expected %d", c.Format, format)
 	}
 	for _, f := range c.Files {
 		if !isPortable(f.Local) {

@@ -22,7 +22,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lockfile"
 )
 
@@ -133,7 +135,7 @@ func (d *Dir) open() error {
 	}
 	switch {
 	case err != nil && d.parent == "":
-		return fmt.Errorf("cannot create a temporary directory to extract the archive: %w: set TMPDIR (TEMP on Windows) to a writable directory", err)
+		return errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a writable directory"), "cannot create a temporary directory to extract the archive: %w", err)
 	case err != nil:
 		return fmt.Errorf("directory for extracted files: %w", err)
 	}

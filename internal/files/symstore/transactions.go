@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -240,7 +242,7 @@ func (l lines) next() (line string, converted bool, err error) {
 		return line, line != l.in.Text(), nil
 	}
 	if err := l.in.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return "", false, fmt.Errorf("%s: the file is corrupt (a line exceeds %d bytes): restore the file or remove that line", l.name, maxLine)
+		return "", false, errmsg.New(nil, remedy.Say("restore the file or remove that line"), "%s: the file is corrupt (a line exceeds %d bytes)", l.name, maxLine)
 	} else if err != nil {
 		return "", false, err
 	}

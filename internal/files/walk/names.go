@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 )
 
 // maxNamed is how many names an error lists.
@@ -29,8 +30,8 @@ func name(files []File) error {
 			path = strings.TrimPrefix(argPrefix(f)+"/"+path, "/")
 		}
 		if other, ok := seen[path]; ok && len(clashes) < maxNamed {
-			clashes = append(clashes, errmsg.Errorf(ErrUsage, "%s and %s would both be stored as %q in the package: push a directory that contains both, or push them separately",
-				other, f.Local, path))
+			clashes = append(clashes, errmsg.New(ErrUsage, remedy.Say("push a directory that contains both, or push them separately"),
+				"%s and %s would both be stored as %q in the package", other, f.Local, path))
 		}
 		files[i].Path, seen[path] = path, f.Local
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/localpath"
 )
@@ -59,7 +60,7 @@ func isPlain(folder, elem string) bool {
 func (w *walker) matching(folder string, pattern *glob) error {
 	arg := cmp.Or(folder, ".")
 	if fi, err := os.Stat(arg); err != nil || !fi.IsDir() {
-		return errmsg.Errorf(ErrUsage, "%s: directory %s does not exist", pattern.text, arg)
+		return &api.FileError{File: pattern.text, Err: errmsg.Errorf(ErrUsage, "directory %s does not exist", arg)}
 	}
 	real, err := localpath.Real(arg)
 	if err != nil {
@@ -71,7 +72,7 @@ func (w *walker) matching(folder string, pattern *glob) error {
 	if err != nil || pattern.used.Load() {
 		return err
 	}
-	return errmsg.Errorf(ErrUsage, "%s: the pattern matches no files or directories", pattern.text)
+	return &api.FileError{File: pattern.text, Err: errmsg.Errorf(ErrUsage, "the pattern matches no files or directories")}
 }
 
 // follows reports whether l is a link to a folder that the pattern of the PATH names, and returns the path by which to open it.

@@ -5,15 +5,16 @@ package walk
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 
+	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/localpath"
 	"symkeep/internal/validate"
@@ -62,7 +63,7 @@ type walker struct {
 // entries of folders that are not files, such as pipes. An argument that names nothing is an ErrUsage.
 func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) ([]File, error) {
 	if len(paths) == 0 {
-		return nil, errmsg.Errorf(ErrUsage, "no PATH given: specify at least one file or directory")
+		return nil, errmsg.New(ErrUsage, remedy.Say("specify at least one file or directory"), "no PATH given")
 	}
 	w := &walker{skipped: skipped, exclude: exclude, byReal: map[string]int{}, without: map[string]bool{}}
 	for _, p := range paths {
@@ -85,7 +86,7 @@ func Readable(paths []string, failed func(path string, err error)) []File {
 	w.folders = map[string]bool{}
 	for _, p := range paths {
 		if err := w.path(p); err != nil {
-			failed(p, errors.New(strings.TrimPrefix(strings.TrimSuffix(err.Error(), ": "+ErrUsage.Error()), p+": ")))
+			failed(p, api.WithoutFile(err))
 		}
 	}
 	for _, l := range w.links {
@@ -109,12 +110,12 @@ func (w *walker) argument(arg string) error {
 	}
 	local, err := w.followArgument(arg)
 	if err != nil {
-		return errmsg.Errorf(ErrUsage, "%s is %v: pass its directory, or the file that you mean", arg, err)
+		return errmsg.New(ErrUsage, remedy.Say("pass its directory, or the file that you mean"), "%s is %v", arg, err)
 	}
 	fi, err := os.Stat(local)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return errmsg.Errorf(ErrUsage, "%s: no such file or directory", arg)
+		return &api.FileError{File: arg, Err: errmsg.Errorf(ErrUsage, "no such file or directory")}
 	case err != nil:
 		return err
 	case !fi.IsDir() && !localpath.IsFile(fi):
@@ -209,11 +210,11 @@ func (w *walker) dir(local, real, rel, arg string) error {
 
 // Unreadable says what to do about a file or folder that cannot be read.
 func Unreadable(err error) error {
-	return fmt.Errorf("%w; nothing was uploaded: make it readable or skip it with --exclude", err)
+	return errmsg.New(nil, remedy.Say("make it readable or skip it with --exclude"), "%w; nothing was uploaded", err)
 }
 
 // ErrLinkedFolder says why the files behind a link are not in a result.
-var ErrLinkedFolder = errors.New("a symbolic link to a directory: pass the directory on the command line to scan it")
+var ErrLinkedFolder = errmsg.New(nil, remedy.Say("pass the directory on the command line to scan it"), "a symbolic link to a directory")
 
 // link resolves a symbolic link that a directory held. One to something excluded is passed
 // over, as is one that leads nowhere, unless its name says that a symbol file is missing.
@@ -229,14 +230,14 @@ func (w *walker) link(l link) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
 		if IsSymbolName(f.rel) && !linkerName(f.rel) && !validate.IsBuildSystemPath(f.rel) {
-			return fmt.Errorf("%s: this symbol file is a broken symbolic link; nothing was uploaded: fix or remove the link", f.Local)
+			return errmsg.New(nil, remedy.Say("fix or remove the link"), "%s: this symbol file is a broken symbolic link; nothing was uploaded", f.Local)
 		}
 		w.skipped(f.rel, "a broken symbolic link")
 		return nil
 	case err != nil:
 		return Unreadable(err)
 	case fi.IsDir():
-		w.skipped(f.rel, ErrLinkedFolder.Error())
+		w.skipped(f.rel, errmsg.Line(ErrLinkedFolder))
 		if target, _ := localpath.Real(f.Local); w.failed != nil && !w.folders[target] {
 			w.failed(l.Local, ErrLinkedFolder)
 		}

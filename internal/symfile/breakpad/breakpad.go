@@ -18,6 +18,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -60,9 +61,9 @@ func (m Module) DebugID() (symid.DebugID, error) {
 	id, err := symid.ParseDebugID(text)
 	switch {
 	case err != nil:
-		return id, fmt.Errorf("line 1: module ID %q has %d characters, expected 33 to 40 hex digits: %w", clip(m.ID), len(m.ID), ErrID)
+		return id, errmsg.Errorf(ErrID, "line 1: module ID %q has %d characters, expected 33 to 40 hex digits", clip(m.ID), len(m.ID))
 	case id.GUID.IsZero():
-		return id, fmt.Errorf("line 1: module ID %q is all zeros: %w", m.ID, ErrID)
+		return id, errmsg.Errorf(ErrID, "line 1: module ID %q is all zeros", m.ID)
 	}
 	return id, nil
 }
@@ -98,10 +99,10 @@ func ReadHead(r io.ReaderAt, size int64) (Head, error) {
 
 func parseModule(line []byte) (Module, error) {
 	bad := func(why string) (Module, error) {
-		return Module{}, fmt.Errorf("line 1: found %q (%s), expected MODULE <os> <arch> <id> <name>: %w", clip(string(line)), why, ErrModule)
+		return Module{}, errmsg.Errorf(ErrModule, "line 1: found %q (%s), expected MODULE <os> <arch> <id> <name>", clip(string(line)), why)
 	}
 	if enc := encoding(line); enc != "" {
-		return Module{}, fmt.Errorf("the file is encoded as %s, expected UTF-8 without a byte order mark: %w: %w", enc, ErrEncoding, ErrModule)
+		return Module{}, errmsg.Errorf(errors.Join(ErrEncoding, ErrModule), "the file is encoded as %s, expected UTF-8 without a byte order mark", enc)
 	}
 	switch {
 	case !bytes.HasPrefix(line, []byte("MODULE ")):

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symid"
 )
@@ -67,9 +69,9 @@ func ParseKernel(r io.ReaderAt, size int64) (*Kernel, error) {
 	arch := map[uint32]string{0x8664: symfile.ArchX64, 0xaa64: symfile.ArchARM64}[le.Uint32(head[kernelMachine:])]
 	switch {
 	case string(head[:8]) != "PAGEDU64" || arch == "":
-		return nil, fmt.Errorf("a Windows kernel dump for an unsupported CPU architecture, %w: open it in WinDbg", ErrKernelKind)
+		return nil, errmsg.New(nil, remedy.Say("open it in WinDbg"), "a Windows kernel dump for an unsupported CPU architecture, %w", ErrKernelKind)
 	case le.Uint32(head[kernelType:]) != typeTriage:
-		return nil, fmt.Errorf(`a Windows kernel memory dump, %w: use the minidump of the same crash in C:\Windows\Minidump`, ErrKernelKind)
+		return nil, errmsg.New(nil, remedy.Say(`use the minidump of the same crash in C:\Windows\Minidump`), "a Windows kernel memory dump, %w", ErrKernelKind)
 	}
 	k := &Kernel{Dump: Dump{OS: Windows, Arch: arch}, Build: le.Uint32(head[kernelBuild:]), Time: fileTime(le.Uint64(head[kernelTime:])),
 		BugCheck: BugCheck{Code: le.Uint32(head[kernelCode:])}, StackAt: le.Uint64(head[kernelStackAt:])}

@@ -50,7 +50,7 @@ func answerCrash(c crashRequest) (lastAnswer, error) {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err
 	case err != nil:
-		out.NoCrash, out.Other = err.Error(), errors.Is(err, texts.ErrNoFrames)
+		out = dumps.Unread(err)
 	default:
 		out.Crash = &crash
 	}
@@ -58,6 +58,6 @@ func answerCrash(c crashRequest) (lastAnswer, error) {
 		return lastAnswer{Content: &out}, nil
 	}
 	keys, err := answerKeys(c.File)
-	out.Keys, out.NoKeys = keys.Subject, keys.NoKeys
+	out.Keys, out.NoKeys, out.KeysRemedy = keys.Subject, keys.NoKeys, keys.Remedy
 	return lastAnswer{Content: &out}, err
 }

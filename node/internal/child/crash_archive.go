@@ -3,10 +3,8 @@ package child
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"symkeep/internal/api"
@@ -14,7 +12,9 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/inputs"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 )
 
 // Limits of an uploaded archive.
@@ -51,7 +51,8 @@ func (r *KeyReader) EachCrash(ctx context.Context, f api.CrashFile, body io.Read
 }
 
 func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.CrashFile, archive inputs.File, visit func(string, dumps.Content) error) error {
-	tooLarge := fmt.Errorf("the remaining files were skipped, because the server stops after %d files or %s: run `symkeep symbolicate FILE` to process all of them", maxMembers, archiveTime)
+	tooLarge := errmsg.New(nil, remedy.Say("run `symkeep symbolicate FILE` to process all of them"),
+		"the remaining files were skipped, because the server stops after %d files or %s", maxMembers, archiveTime)
 	ctx, cancel := context.WithTimeoutCause(ctx, archiveTime, tooLarge)
 	defer cancel()
 	s, members := crashSession{runner: r.runner}, 0
@@ -63,13 +64,13 @@ func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.Cras
 		case errors.Is(m.Err, catalog.ErrFull):
 			return m.Err
 		case m.Err != nil:
-			return visit(m.Name, dumps.Content{NoCrash: m.Name + ": " + strings.TrimPrefix(m.Err.Error(), m.Name+": ")})
+			return visit(m.Name, dumps.Unread(m.Err))
 		case !m.Named && dumps.IsLongText(m.Content, m.Size):
-			return visit(m.Name, dumps.Content{NoCrash: dumps.ErrLongText.Error(), Other: true})
+			return visit(m.Name, dumps.Unread(dumps.ErrLongText))
 		}
 		c, err := s.read(ctx, crashRequest{File: keysRequest{Path: m.Content.Name(), Size: m.Size, Name: m.Name}, ReturnAddresses: f.ReturnAddresses, Keys: f.Find})
 		if errors.Is(err, ErrDied) {
-			c.NoCrash = m.Name + ": the server cannot read this file: run `symkeep symbolicate FILE` to read it locally"
+			c.NoCrash, c.CrashRemedy = "the server cannot read this file", remedy.Say("run `symkeep symbolicate FILE` to read it locally")
 		} else if err != nil {
 			return err
 		}
@@ -80,7 +81,7 @@ func (r *KeyReader) eachMember(ctx context.Context, dir *extract.Dir, f api.Cras
 		return visit(m.Name, c)
 	})
 	if errors.Is(err, tooLarge) || err != nil && errors.Is(context.Cause(ctx), tooLarge) {
-		return visit(archive.Name, dumps.Content{NoCrash: tooLarge.Error()})
+		return visit(archive.Name, dumps.Unread(tooLarge))
 	}
 	return err
 }

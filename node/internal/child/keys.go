@@ -34,7 +34,7 @@ func (r Runner) readKeys(ctx context.Context, k keysRequest) (dumps.Subject, err
 	case err != nil:
 		return dumps.Subject{}, err
 	case last.Subject == nil:
-		return dumps.Subject{}, errmsg.Errorf(catalog.ErrInvalid, "%s", last.NoKeys)
+		return dumps.Subject{}, errmsg.New(catalog.ErrInvalid, last.Remedy, "%s", last.NoKeys)
 	}
 	return *last.Subject, nil
 }
@@ -60,7 +60,7 @@ func answerKeys(k keysRequest) (lastAnswer, error) {
 	case errors.As(err, new(*fs.PathError)): // the disk has failed, not the file
 		return lastAnswer{}, err
 	case err != nil:
-		return lastAnswer{NoKeys: err.Error()}, nil
+		return lastAnswer{NoKeys: err.Error(), Remedy: errmsg.RemedyOf(err)}, nil
 	}
 	return lastAnswer{Subject: &s}, nil
 }

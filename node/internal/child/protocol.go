@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
 
@@ -73,6 +74,7 @@ type lastAnswer struct {
 
 	Subject *dumps.Subject `json:"subject,omitempty"` // keys in the file of a keysRequest
 	NoKeys  string         `json:"useless,omitempty"` // why that file has no keys
+	Remedy  remedy.Remedy  `json:"remedy,omitzero"`   // for NoKeys
 
 	Content *dumps.Content `json:"content,omitempty"` // of the file of a crashRequest
 

@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -30,7 +31,7 @@ func install(_ context.Context, out io.Writer) error {
 	if err == nil {
 		defer s.Close()
 		if st, err := s.Query(); err == nil && st.State != svc.Stopped {
-			return errors.New("the service is running: run `symkeep service stop` first")
+			return errmsg.New(nil, remedy.Say("run `symkeep service stop` first"), "the service is running")
 		}
 	}
 	home, err := folder(windows.FOLDERID_ProgramData)
@@ -203,11 +204,11 @@ func endOfLog() string {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, windows.ERROR_ACCESS_DENIED):
-		return errmsg.Errorf(api.ErrRefused, "managing services requires administrator rights: run this command in an elevated terminal")
+		return errmsg.New(api.ErrRefused, remedy.Say("run this command in an elevated terminal"), "managing services requires administrator rights")
 	case errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST):
-		return errors.New("the service is not installed: run `symkeep service install`")
+		return errmsg.New(nil, remedy.Say("run `symkeep service install`"), "the service is not installed")
 	case errors.Is(err, windows.ERROR_FAILED_SERVICE_CONTROLLER_CONNECT):
-		return errors.New("this command is reserved for the Windows service manager: use `symkeep service start` or `symkeep node`")
+		return errmsg.New(nil, remedy.Say("use `symkeep service start` or `symkeep node`"), "this command is reserved for the Windows service manager")
 	}
 	return err
 }

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sys/windows"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/acl"
 	"symkeep/internal/sys/durable"
 )
@@ -77,7 +79,7 @@ func checkOwner(path string, depth int) error {
 		return err
 	}
 	if fi.Mode()&(fs.ModeSymlink|fs.ModeIrregular) != 0 {
-		return fmt.Errorf("%s is a link, which is not allowed here: remove it, and configure other locations in %s instead", path, configFile)
+		return errmsg.New(nil, remedy.Say("remove it, and configure other locations in %s instead", configFile), "%s is a link, which is not allowed here", path)
 	}
 	sd, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
 	if err != nil {
@@ -93,7 +95,8 @@ func checkOwner(path string, depth int) error {
 	}
 	const system, administrators = "S-1-5-18", "S-1-5-32-544"
 	if !slices.Contains([]string{system, administrators, acl.ServiceSID, self.User.Sid.String()}, owner.String()) {
-		return fmt.Errorf("%s is owned by %s instead of the Administrators group, so that user could take control of the service: move it elsewhere", path, owner)
+		return errmsg.New(nil, remedy.Say("move it elsewhere"),
+			"%s is owned by %s instead of the Administrators group, so that user could take control of the service", path, owner)
 	}
 	if depth == 0 || !fi.IsDir() {
 		return nil

@@ -62,7 +62,7 @@ func (n Node) runAtHome(ctx context.Context, tail *logTail, ready chan<- struct{
 		err = os.Chdir(home)
 	}
 	if err != nil {
-		fmt.Fprintf(tail, "%v: run `symkeep service install`", err)
+		fmt.Fprintf(tail, "%v\nhint: run `symkeep service install`", err)
 		return 1
 	}
 	if f, err := os.OpenFile(`logs\crash.log`, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600); err == nil {

@@ -4,11 +4,14 @@ package service
 
 import (
 	"context"
-	"errors"
 	"io"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
-var errSystem = errors.New("this command is only available on Windows: on Linux, install the deb or rpm package and run `systemctl enable --now symkeep`")
+var errSystem = errmsg.New(nil, remedy.Say("on Linux, install the deb or rpm package and run `systemctl enable --now symkeep`"),
+	"this command is only available on Windows")
 
 func install(context.Context, io.Writer) error { return errSystem }
 func start(context.Context, io.Writer) error   { return errSystem }

@@ -2,12 +2,13 @@ package build
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile/debuginfo"
 	"symkeep/internal/symfile/dwarf/functions"
 	"symkeep/internal/symfile/elf"
@@ -15,8 +16,8 @@ import (
 )
 
 // errRelocatable is the error for kernel modules and object files.
-var errRelocatable = errors.New("relocatable ELF files, such as kernel modules, cannot be symbolicated because they have no fixed " +
-	"addresses; use eu-addr2line or gdb instead")
+var errRelocatable = errmsg.New(nil, remedy.Say("use eu-addr2line or gdb instead"),
+	"relocatable ELF files, such as kernel modules, cannot be symbolicated because they have no fixed addresses")
 
 // addDWARF adds the functions of m, for which the caller has set the files and the code. w.Base is set already.
 func addDWARF(in Input, m functions.Module, w *addrmap.Writer) error {

@@ -37,7 +37,7 @@ func TestMembership(t *testing.T) {
 	twin.logPath += "-twin"
 	twin.start()
 	eventually(t, "the refusal in the twin's log", func() error {
-		if !strings.Contains(twin.log(t), "is alive: start the node with a different --name") {
+		if !strings.Contains(twin.log(t), "is alive\" remedy=\"start the node with a different --name") {
 			return fmt.Errorf("log: %s", tail([]byte(twin.log(t)), 500))
 		}
 		return nil

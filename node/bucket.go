@@ -3,11 +3,12 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -27,7 +28,7 @@ func (c *Config) backupDirectory() (bucket.URL, error) {
 	}
 	for _, other := range [][2]string{{"data-dir", c.DataDir}, {"share-dir", c.ShareDir}, {"share-unpacked-dir", c.UnpackedShareDir}} {
 		if other[1] != "" && isInside(dir, other[1]) {
-			return bucket.URL{}, fmt.Errorf("it is inside --%s: choose a separate directory, preferably on another disk", other[0])
+			return bucket.URL{}, errmsg.New(nil, remedy.Say("choose a separate directory, preferably on another disk"), "it is inside --%s", other[0])
 		}
 	}
 	return bucket.Parse(dir)

@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/serve/lookup"
 	"symkeep/raftfsm"
@@ -17,7 +17,7 @@ import (
 // knows no leader then, although they may have one.
 func (n *Node) leftOut() error {
 	if err := n.memberChanges.Refused(); err != nil {
-		return fmt.Errorf("node %s is excluded from its cluster: %v: %w", n.name, err, api.ErrWrongServer)
+		return errmsg.Errorf(api.ErrWrongServer, "node %s is excluded from its cluster: %v", n.name, err)
 	}
 	return nil
 }
@@ -28,7 +28,7 @@ func (n *Node) incomplete() error { return cmp.Or(n.founding.Mistaken(), n.rows.
 // vouch returns nil when the catalog is up to date, and belongs to the right cluster.
 func (n *Node) vouch(ctx context.Context, c cluster.Client) error {
 	if err := n.founding.Mistaken(); err != nil {
-		return fmt.Errorf("%v: %w", err, lookup.ErrUndecided) // there is nobody else to ask
+		return errmsg.Errorf(lookup.ErrUndecided, "%v", err) // there is nobody else to ask
 	}
 	return c.ConfirmApplied(ctx)
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
 	"symkeep/node/internal/cluster/consensus"
@@ -171,6 +171,9 @@ func (c *Config) Validate() error {
 	bad := func(format string, args ...any) {
 		errs = append(errs, errmsg.Errorf(catalog.ErrInvalid, format, args...))
 	}
+	advise := func(advice, format string, args ...any) {
+		errs = append(errs, errmsg.New(catalog.ErrInvalid, remedy.Say("%s", advice), format, args...))
+	}
 	if c.DataDir == "" {
 		bad("data-dir is empty")
 	}
@@ -182,13 +185,14 @@ func (c *Config) Validate() error {
 		case err != nil:
 			bad("%s %q: expected host:port", a.flag, a.addr)
 		case members.IsWildcard(host) && c.Advertise == "":
-			bad("%s %q listens on all interfaces: set --advertise to the hostname or IP address that other hosts use to reach this node", a.flag, a.addr)
+			advise("set --advertise to the hostname or IP address that other hosts use to reach this node", "%s %q listens on all interfaces", a.flag, a.addr)
 		}
 	}
 	if a, err := members.ParseAdvertisement(c.Advertise); err != nil {
 		bad("%v", err)
 	} else if a.IsLoopback() && c.keyConfig().Reachable() {
-		bad("advertise %q is a loopback address, which other hosts cannot reach; use a reachable hostname or IP address, or bind --peer-addr and --gossip-addr to 127.0.0.1", c.Advertise)
+		advise("use a reachable hostname or IP address, or bind --peer-addr and --gossip-addr to 127.0.0.1",
+			"advertise %q is a loopback address, which other hosts cannot reach", c.Advertise)
 	}
 	if c.TLSCert == "" && c.TLSKey != "" {
 		bad("tls-key %q requires --tls-cert", c.TLSKey)
@@ -197,7 +201,7 @@ func (c *Config) Validate() error {
 		bad("tls-password-file %q requires a PFX file in --tls-cert, and cannot be combined with --tls-key", c.TLSPasswordFile)
 	}
 	if c.InsecureCluster && (c.Secure || c.ClusterKeyFile != "" || c.ClusterKey != "") {
-		bad("--insecure-cluster cannot be combined with a cluster key: remove it, or remove --secure and --cluster-key-file")
+		advise("remove it, or remove --secure and --cluster-key-file", "--insecure-cluster cannot be combined with a cluster key")
 	}
 	if len(c.Zone) > 32 {
 		bad("zone %q: too long (%d bytes); the limit is 32", c.Zone, len(c.Zone))
@@ -212,7 +216,7 @@ func (c *Config) Validate() error {
 	case c.BootstrapExpect < 0:
 		bad("bootstrap-expect %d: must not be negative", c.BootstrapExpect)
 	case c.BootstrapExpect > 0 && c.NewCluster != Automatic:
-		bad("--bootstrap-expect and --new-cluster cannot be combined: remove --new-cluster, and list all initial nodes in --join")
+		advise("remove --new-cluster, and list all initial nodes in --join", "--bootstrap-expect and --new-cluster cannot be combined")
 	case c.BootstrapExpect > 0 && len(c.Join) == 0:
 		bad("--bootstrap-expect requires --join with the gossip addresses of all initial nodes")
 	}
@@ -264,7 +268,7 @@ func (c *Config) Validate() error {
 	if err := notifications.CheckAddresses(append([]string{c.Settings.MailFrom}, c.Settings.MailTo...)); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return errmsg.Join(errs...)
 }
 
 // keyConfig returns what matters for the cluster key.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 )
 
@@ -32,7 +33,7 @@ func TestConfigValidate(t *testing.T) {
 		{"join and found", func(c *Config) { c.Join, c.NewCluster = []string{"a:1"}, Yes }, "cannot be combined"},
 		{"join without port", func(c *Config) { c.Join = []string{"host"} }, "host:port"},
 		{"replicas", func(c *Config) { c.Settings.Replicas = 0 }, "replicas 0"},
-		{"mail without sender", func(c *Config) { c.Settings.MailTo = []string{"a@b"} }, "mail-from"},
+		{"mail without sender", func(c *Config) { c.Settings.MailTo = []string{"a@b"} }, "sender address"},
 		{"mail to a list with semicolons", func(c *Config) { c.Settings.MailFrom, c.Settings.MailTo = "a@b", []string{"a@b; c@d"} }, "with commas"},
 		{"mail to no address", func(c *Config) { c.Settings.MailFrom, c.Settings.MailTo = "a@b", []string{"a@b", "dev at corp"} }, `"dev at corp"`},
 		{"mail from no address", func(c *Config) { c.Settings.MailFrom = "symkeep" }, `"symkeep"`},
@@ -41,7 +42,7 @@ func TestConfigValidate(t *testing.T) {
 		c := DefaultConfig()
 		tt.edit(&c)
 		err := c.Validate()
-		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want) || !errors.Is(err, catalog.ErrInvalid)) {
+		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(errmsg.Line(err), tt.want) || !errors.Is(err, catalog.ErrInvalid)) {
 			t.Errorf("%s: Validate() = %v, want an ErrInvalid about %q", tt.name, err, tt.want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/raftstore"
 )
@@ -40,7 +41,7 @@ func TestDamagedLog(t *testing.T) {
 			repair := damageLog(t, victim, []byte("the-key"), rot)
 			victim.start()
 			err := victim.ends(20 * time.Second)
-			if !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(err.Error(), "join as a new node") {
+			if !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(errmsg.Line(err), "fsck --repair") {
 				t.Fatalf("%s: Run of a node with a damaged entry = %v, want raftstore.ErrDamaged and what to do", name, err)
 			}
 			repair()

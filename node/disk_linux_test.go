@@ -19,6 +19,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container/containertest"
 	"symkeep/internal/store/blobstore"
 )
@@ -208,7 +209,7 @@ func TestFullDisk(t *testing.T) {
 	err = n.upload(id, breakpad(42, 1000))
 	wantError(t, "upload on a disk at no-ingest", err, catalog.ErrFull)
 	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free up or add disk space", "symkeep package purge"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
+		if err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("upload on a disk at no-ingest: %v does not say %q", err, want)
 		}
 	}
@@ -237,7 +238,7 @@ func TestFullDisk(t *testing.T) {
 	// And when that is used up, too, the node stops.
 	hog(t, disk)
 	err = n.ends(hang)
-	if err == nil || !strings.Contains(err.Error(), "the disk is full: free or add disk space") || strings.Contains(err.Error(), "\n") {
+	if err == nil || !strings.Contains(err.Error(), "the disk is full") || !strings.Contains(errmsg.Line(err), "free or add disk space") || strings.Contains(errmsg.Line(err), "\n") {
 		t.Fatalf("Run on a disk without a byte left = %v, want one line that says so", err)
 	}
 	for _, name := range []string{"hog", "hog2"} {

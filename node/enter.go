@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/consensus"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/peernet"
@@ -90,7 +92,7 @@ func (n *Node) begin(ctx context.Context) error {
 			return err
 		}
 		if err := raftstore.CheckExists(n.raftDir()); err != nil {
-			return fmt.Errorf("check that the disk is mounted; a member of a larger cluster can move its data directory aside and join as a new node: %w", err)
+			return errmsg.Advise(err, remedy.Say("check that the disk is mounted; a member of a larger cluster can move its data directory aside and join as a new node"))
 		}
 		if n.cfg.NewCluster == Yes {
 			n.log.Info("ignoring --new-cluster because the data directory already belongs to a cluster", "node", n.name)

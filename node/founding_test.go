@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/datadir"
 )
@@ -39,7 +40,7 @@ func (n *testNode) wantFounding() {
 		n.t.Errorf("%s is ready for pushes:\n%s", n.cfg.Name, body)
 	}
 	_, err := n.ingester.OpenPackage(n.t.Context(), api.OpenRequest{IdempotencyKey: "early", Product: "app", Version: "1"})
-	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), reason) {
+	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(errmsg.Line(err), reason) {
 		n.t.Errorf("push to %s = %v, want ErrUnavailable with the reason", n.cfg.Name, err)
 	}
 	if st, err := n.reporter.ClusterStatus(n.t.Context()); err != nil || st.Healthy || !strings.Contains(fmt.Sprint(st.Reasons), reason) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/node/offline"
@@ -33,7 +34,7 @@ func (n *testNode) damage(pattern string, remove bool) {
 func (n *testNode) wantRefusedStart() {
 	n.t.Helper()
 	n.start()
-	if err := n.ends(time.Second); !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(err.Error(), "fsck --repair --data-dir") {
+	if err := n.ends(time.Second); !errors.Is(err, raftstore.ErrDamaged) || !strings.Contains(errmsg.Line(err), "fsck --repair --data-dir") {
 		n.t.Errorf("Run = %v, want raftstore.ErrDamaged and the command", err)
 	}
 }
@@ -95,7 +96,7 @@ func TestEmptiedMajority(t *testing.T) {
 		if _, body := nodes[0].get("/readyz"); !strings.Contains(string(body), want) || !strings.Contains(string(body), "disk is empty") {
 			t.Errorf("/readyz of an empty node = %s, want the cause and the command", body)
 		}
-		if _, err := nodes[0].reporter.CheckCluster(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := nodes[0].reporter.CheckCluster(t.Context()); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("CheckCluster on an empty node = %v, want the command", err)
 		}
 		report, err := survivor.reporter.CheckCluster(t.Context())

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -38,7 +39,7 @@ func testGate(t *testing.T, n *testNode) {
 	ctx := access.WithCaller(t.Context(), access.Caller{Token: row})
 	for _, product := range []string{"tool", "app"} {
 		r, err := n.ingester.OpenPackage(ctx, api.OpenRequest{IdempotencyKey: "gate", Product: product, Version: "1"})
-		if !errors.Is(err, catalog.ErrConflict) || r.Package != "" || strings.Contains(err.Error(), string(id)) || strings.Contains(err.Error(), `"app"`) {
+		if !errors.Is(err, catalog.ErrConflict) || r.Package != "" || strings.Contains(errmsg.Line(err), string(id)) || strings.Contains(errmsg.Line(err), `"app"`) {
 			t.Errorf("the key of another product = %+v, %v, want a conflict without its package", r, err)
 		}
 	}
@@ -51,7 +52,7 @@ func testGate(t *testing.T, n *testNode) {
 			t.Errorf("Access = %+v, %v, want %+v", got, err, a)
 		}
 		_, err := n.c.Cluster(t.Context())
-		if errors.Is(err, api.ErrRefused) != a.API || err != nil && !strings.Contains(err.Error(), "SYMKEEP_TOKEN") {
+		if errors.Is(err, api.ErrRefused) != a.API || err != nil && !strings.Contains(errmsg.Line(err), "SYMKEEP_TOKEN") {
 			t.Errorf("with access %+v a client without a token gets %v", a, err)
 		}
 	}

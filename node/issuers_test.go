@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // testJobs adds a rule for CI jobs on one node, and lets a job log in on another node.
@@ -74,7 +75,7 @@ func testJobs(t *testing.T, nodes []*testNode) {
 	} {
 		_, err := exchange(tt.token)
 		wantError(t, "exchange with wrong "+tt.name, err, api.ErrRefused)
-		if err == nil || !strings.Contains(err.Error(), tt.want) {
+		if err == nil || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("exchange with wrong %s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

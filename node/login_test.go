@@ -29,7 +29,7 @@ func TestLogin(t *testing.T) {
 		if _, path, body := open("GET", root+wanted); !strings.HasPrefix(path, "/ui/login?") || !strings.Contains(body, "/ui/login/provider?next=%2fui%2fpackages%3fproduct%3da%2526b") {
 			t.Errorf("page without a login leads to %s, want the login with a link to the provider:\n%s", path, body)
 		}
-		if _, path, body := open("GET", login); !strings.HasPrefix(path, "/ui/login/callback") || !strings.Contains(body, "No trust rule for logins from") {
+		if _, path, body := open("GET", login); !strings.HasPrefix(path, "/ui/login/callback") || !strings.Contains(body, "There is no trust rule for logins from") {
 			t.Errorf("login without a rule leads to %s:\n%s", path, body)
 		}
 		if _, err := n.tokenRegistry.AddJobRule(t.Context(), api.JobRule{Issuer: issuer.URL, Audience: oidctest.Client, Claims: map[string]string{"groups": "developers"}, Role: catalog.RoleReader}); err != nil {

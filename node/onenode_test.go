@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api/health"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/founding"
@@ -260,7 +261,7 @@ func TestFoundedOver(t *testing.T) {
 			time.Sleep(founding.ForeignAfter)
 			knock(n)
 		}
-		if err := n.ends(10 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
+		if err := n.ends(10 * time.Second); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(errmsg.Line(err), "--join") {
 			t.Errorf("Run of a second cluster = %v, want ErrConflict that says what to do", err)
 		}
 		if _, err := New(n.cfg); !errors.Is(err, catalog.ErrConflict) {

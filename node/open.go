@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/internal/sys/slowlog"
@@ -41,12 +41,13 @@ func New(cfg Config) (n *Node, err error) {
 		return nil, err
 	}
 	if len(cfg.ValidatorCommand) == 0 {
-		return nil, errmsg.Errorf(catalog.ErrInvalid, "Config.ValidatorCommand is empty, so this node cannot validate packages: set it to a command that calls node.ValidateChild, "+
-			"as in the node package's example")
+		return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("set it to a command that calls node.ValidateChild, as in the node package's example"),
+			"Config.ValidatorCommand is empty, so this node cannot validate packages")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	cfg.Logger = slog.New(remedyHandler{cfg.Logger.Handler()})
 	cfg.network = cmp.Or(cfg.network, systemNetwork)
 	if err := upgrade.CheckStart(context.Background(), cfg.start()); err != nil { // before anything is written
 		return nil, err
@@ -90,7 +91,8 @@ func (n *Node) openStores() (err error) {
 		return err
 	}
 	if c := n.fsm.ClusterID(); c != "" && c != n.id.Cluster {
-		return errmsg.Errorf(catalog.ErrConflict, "data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file", n.cfg.DataDir, n.id.Cluster, c)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("restore the cluster-id file"),
+			"data directory %s: cluster-id says %q, but the catalog belongs to cluster %s", n.cfg.DataDir, n.id.Cluster, c)
 	}
 	all := n.fsm.Members()
 	owner := datadir.KeyUser{ID: n.id.Node, Cluster: n.ClusterID, Member: len(all) > 0, Single: len(all) == 1 && all[0].ID == n.id.Node}
@@ -184,5 +186,5 @@ func (n *Node) openCatalog(path string) (*raftfsm.FSM, error) {
 
 // failIndex stops the node after a commit of local.db with an unknown outcome. The next start compares the index with the files.
 func (n *Node) failIndex(err error) {
-	n.fail(fmt.Errorf("check the free space and the kernel log, then restart the node: %w", err))
+	n.fail(errmsg.Advise(err, remedy.Say("check the free space and the kernel log, then restart the node")))
 }

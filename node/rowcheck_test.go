@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
@@ -68,7 +69,7 @@ func TestRowCheck(t *testing.T) {
 		}
 		eventually(t, 10*time.Second, func() bool { return standing(leader, victim, catalog.AlarmDiverged) != "" },
 			func() string { return "the others know nothing of the node with a flipped bit" })
-		if _, err := New(victim.cfg); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), "--join") {
+		if _, err := New(victim.cfg); !errors.Is(err, catalog.ErrConflict) || !strings.Contains(errmsg.Line(err), "--join") {
 			t.Errorf("second start of it = %v, want it refused and told what to do", err)
 		}
 	})

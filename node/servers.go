@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/webui"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/packages"
@@ -77,6 +78,7 @@ func (n *Node) newServers() (s servers, err error) {
 	n.shares.RegisterMetrics(n.metrics)
 	cfg := n.serverConfig()
 	cfg.Hosts.Names, cfg.Hosts.LocalOnly = n.hostNames(), n.confinement.Applies
+	cfg.Hosts.AdmitOthers = func() remedy.Remedy { return n.confinement.NextStep(len(n.fsm.Members())) }
 	if n.certificate != nil {
 		cfg.Certificate, cfg.Hosts.InCertificate = n.certificate.Certificate, n.certificate.HasName
 	} else {

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/node/internal/datadir"
 )
@@ -47,8 +48,8 @@ func (c *Config) applyStandalone() {
 // address to its peers.
 func (n *Node) checkStandalone() error {
 	if n.cfg.standalone && n.fsm.MemberCount() > 1 {
-		return errmsg.Errorf(catalog.ErrInvalid, "data directory %s belongs to a cluster that has other members: start the node with its usual settings, including --advertise",
-			n.cfg.DataDir)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("start the node with its usual settings, including --advertise"),
+			"data directory %s belongs to a cluster that has other members", n.cfg.DataDir)
 	}
 	return nil
 }

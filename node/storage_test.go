@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
 )
@@ -38,7 +39,7 @@ func TestNoStorage(t *testing.T) {
 			t.Errorf("readiness = %s, want %q", got, why)
 		}
 		f := breakpad(1, 100)
-		if err := leader.upload(leader.open("a", f), f); !strings.Contains(fmt.Sprint(err), why) {
+		if err := leader.upload(leader.open("a", f), f); err == nil || !strings.Contains(errmsg.Line(err), why) {
 			t.Errorf("a push = %v, want %q", err, why)
 		}
 	})

@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/serve/lookup"
 	"symkeep/raftfsm"
@@ -190,7 +191,7 @@ func testCopied(t *testing.T, nodes []*testNode) {
 		twin.start()
 		err := twin.ends(15 * time.Second)
 		wantError(t, "Run on a copy", err, api.ErrElsewhere)
-		if !strings.Contains(fmt.Sprint(err), tt.says) {
+		if err == nil || !strings.Contains(errmsg.Line(err), tt.says) {
 			t.Errorf("Run on a copy = %v, want %q in it", err, tt.says)
 		}
 		if row, err := n.fsm.Member(n.id.Node); err != nil || row.PeerAddr != n.peerAdvertised {

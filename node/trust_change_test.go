@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
@@ -77,7 +78,7 @@ func changeKeys(t *testing.T, nodes []*testNode, goal string) {
 				goal = api.KeysFinish
 			}
 		}
-		if time.Now().After(end) || err != nil && !strings.Contains(err.Error(), "unavailable") {
+		if time.Now().After(end) || err != nil && !strings.Contains(errmsg.Line(err), "unavailable") {
 			t.Fatalf("goal %s is not reached: %+v, %v", goal, out, err)
 		}
 	}

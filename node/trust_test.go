@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/raftfsm"
@@ -109,7 +110,7 @@ func testPlainRefused(t *testing.T, nodes []*testNode) {
 		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return cluster }})
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		c.Close()
-		if !errors.Is(err, api.ErrRefused) || !strings.Contains(err.Error(), "--cluster-key-file") {
+		if !errors.Is(err, api.ErrRefused) || !strings.Contains(errmsg.Line(err), "--cluster-key-file") {
 			t.Errorf("status asked without a key = %v, want ErrRefused that names --cluster-key-file", err)
 		}
 	}
@@ -143,7 +144,7 @@ func testOwnCertificate(t *testing.T, nodes []*testNode) {
 // testOtherNode expects an error if another member answers at the address of a member.
 func testOtherNode(t *testing.T, nodes []*testNode) {
 	_, err := nodes[0].peers.Status(t.Context(), peerapi.AddrOf(nodes[1].id.Node, nodes[2].peerAdvertised))
-	if err == nil || !strings.Contains(err.Error(), "found node "+string(nodes[2].id.Node)) {
+	if err == nil || !strings.Contains(errmsg.Line(err), "found node "+string(nodes[2].id.Node)) {
 		t.Errorf("status of b at the address of c = %v, want an error that says who answers", err)
 	}
 	if st, err := nodes[0].peers.Status(t.Context(), nodes[1].addr()); err != nil || st.ID != nodes[1].id.Node {
@@ -234,7 +235,7 @@ func errText(err error) string {
 	if err == nil {
 		return "nil"
 	}
-	return err.Error()
+	return errmsg.Line(err)
 }
 
 // TestStopIfDataLostSecure expects that calls from members of another cluster count although they have another key, see

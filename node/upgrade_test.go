@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/upgrade"
 	"symkeep/raftfsm"
@@ -75,7 +76,7 @@ func TestJoiningLegacyClusterIsRefused(t *testing.T) {
 		old, joiner := startLegacyNode(t), newTestNode(t, "new")
 		joiner.cfg.Join = []string{old.gossip.Addr()}
 		joiner.start()
-		if err := joiner.ends(time.Minute); !errors.Is(err, upgrade.ErrMixing) || !strings.Contains(err.Error(), "at level 19: stop all nodes") {
+		if err := joiner.ends(time.Minute); !errors.Is(err, upgrade.ErrMixing) || !strings.Contains(errmsg.Line(err), "at level 19; stop all nodes") {
 			t.Errorf("Run = %v, want the refusal to mix, with its remedy", err)
 		}
 		if members, cluster := old.fsm.MemberCount(), joiner.ClusterID(); members != 1 || cluster != "" {
@@ -96,7 +97,7 @@ func TestRaiseNeedsDiskSpace(t *testing.T) {
 		cramped.fs, cramped.firstLevel = disk, 0
 		cramped.Secure = true // a start would create a key
 		_, err := New(cramped)
-		if !errors.Is(err, catalog.ErrFull) || !strings.Contains(err.Error(), "free or add disk space") {
+		if !errors.Is(err, catalog.ErrFull) || !strings.Contains(errmsg.Line(err), "free or add disk space") {
 			t.Fatalf("New = %v, want ErrFull with the remedy", err)
 		}
 		if after := digestsOfFiles(t, n.cfg.DataDir); !maps.Equal(before, after) {

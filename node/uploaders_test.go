@@ -133,7 +133,7 @@ func (u *uploader) testNuGet() {
 	push("symbols", u.token, pack("App"), 400, "400 the upload contains no symbol file")
 	push("package", u.token, pack("Other", good), 403, `cannot access "Other"`)
 	push("package", u.token, pack("Other"), 403)
-	push("package", "key of a feed", pack("App", breakpad(93, 1<<20)), 401, "401 this request needs a token: pass", "--api-key")
+	push("package", "key of a feed", pack("App", breakpad(93, 1<<20)), 401, "401 this request needs a token; pass", "--api-key")
 	push("package", u.token, archiveOf(u.t, good), 400, "400 the package has no .nuspec")
 	push("package", u.token, pack("App", good)[:200], 400, "400 cannot read the package")
 	push("package", u.token, nil, 400, "400 cannot read the package")

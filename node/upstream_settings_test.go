@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 )
 
@@ -90,7 +91,7 @@ func TestUpstreamSecretByName(t *testing.T) {
 		awaitHealthy(t, n)
 		for secret, accepted := range map[string]bool{"sdk": true, "hunter2": false} {
 			r := api.AddUpstreamRequest{Upstream: catalog.Upstream{Name: "sdk", URL: "https://symbols.example.org", Secret: secret, Only: []string{"sdk*"}}, Replace: true}
-			if _, err := n.upstreamSettings().AddUpstream(t.Context(), r); (err == nil) != accepted || err != nil && strings.Contains(err.Error(), secret) {
+			if _, err := n.upstreamSettings().AddUpstream(t.Context(), r); (err == nil) != accepted || err != nil && strings.Contains(errmsg.Line(err), secret) {
 				t.Errorf("AddUpstream with the secret %s = %v", secret, err)
 			}
 		}

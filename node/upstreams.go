@@ -1,10 +1,10 @@
 package node
 
 import (
-	"fmt"
-
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
+	"symkeep/internal/render/remedy"
 	protocol "symkeep/internal/upstream"
 	"symkeep/node/internal/serve/upstream"
 )
@@ -25,7 +25,8 @@ func (n *Node) upstreamSettings() upstream.Settings {
 
 func (n *Node) upstreamSecret(name string) (string, error) {
 	if n.cfg.UpstreamSecretsFile == "" {
-		return "", fmt.Errorf("secret %q: start node %s with --upstream-secrets FILE, and add the line %q to FILE", name, n.name, name+" SECRET")
+		return "", errmsg.New(nil, remedy.Say("start it with --upstream-secrets FILE, and add the line %q to FILE", name+" SECRET"),
+			"node %s has no secret %q", n.name, name)
 	}
 	return notify.SecretFile(n.cfg.UpstreamSecretsFile).Secret(name)
 }

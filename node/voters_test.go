@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/health"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/consensus"
@@ -119,7 +120,7 @@ func testDrain(t *testing.T, nodes []*testNode) {
 		"departure": leader.memberChanges.MemberLeaves(ctx, peerapi.Departure{Node: goes.id.Node, UnlessNeeded: true}),
 	} {
 		wantError(t, what+" before the drain is finished", err, catalog.ErrConflict)
-		if want := fmt.Sprintf("removing it would leave %d blobs (", drain.Needed); err == nil || !strings.Contains(err.Error(), want) {
+		if want := fmt.Sprintf(" would leave %d blobs (", drain.Needed); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("%s before the drain is finished: error %q, want %q in it", what, err, want)
 		}
 	}

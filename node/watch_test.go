@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/raftfsm"
@@ -265,7 +266,7 @@ func testDiverged(t *testing.T, nodes []*testNode) {
 	eventually(t, 10*time.Second, func() bool { return standing(leader, victim, catalog.AlarmDiverged) != "" },
 		func() string { return "the others know nothing of the node that diverged" })
 	_, err = New(victim.cfg)
-	if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(fmt.Sprint(err), "--join") {
+	if !errors.Is(err, catalog.ErrConflict) || !strings.Contains(errmsg.Line(err), "--join") {
 		t.Errorf("start of a node that diverged = %v, want it refused and told what to do", err)
 	}
 	leader.push("goes on", breakpad(23, 100))

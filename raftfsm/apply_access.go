@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -25,7 +26,8 @@ func (c PutToken) apply(s *state) (any, error) {
 	case old != nil:
 		return nil, nil
 	case s.head.Tokens >= MaxTokens:
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d tokens has been reached; revoke unused tokens first", s.head.Tokens)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("revoke unused tokens first"),
+			"the limit of %d tokens has been reached", s.head.Tokens)
 	}
 	s.head.Tokens++
 	s.put(schema.BucketTokens, c.Token.Hash[:], row)
@@ -133,7 +135,8 @@ func (c PutJobRule) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if s.get(schema.BucketJobRules, []byte(c.ID)) == nil && schema.CountPrefix(s.tx.Bucket(schema.BucketJobRules), nil) >= catalog.MaxJobRules {
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d CI job rules has been reached; remove one first", catalog.MaxJobRules)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("remove one first"),
+			"the limit of %d CI job rules has been reached", catalog.MaxJobRules)
 	}
 	s.put(schema.BucketJobRules, []byte(c.ID), schema.MustJSON(c.Rule))
 	return nil, s.revokePersonalTokens(map[string]catalog.JobRule{c.ID: c.Rule})

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -15,7 +16,7 @@ const maxName = 255
 
 func checkName(what, s string) error {
 	if s == "" {
-		return errmsg.Errorf(catalog.ErrInvalid, "%s: empty", what)
+		return errmsg.Errorf(catalog.ErrInvalid, "%s is empty", what)
 	}
 	return catalog.CheckText(what, s, maxName)
 }
@@ -125,8 +126,8 @@ func (c PutMember) check(s *state, known bool, slot catalog.NodeID, replaced boo
 	}
 	for _, o := range s.head.Members {
 		if o.Name == c.Member.Name && o.ID != c.Member.ID && o.ID != c.Replaces {
-			return errmsg.Errorf(catalog.ErrConflict, "the name %q is already used by member %s; choose another --name or remove that member",
-				c.Member.Name, o.ID)
+			return errmsg.New(catalog.ErrConflict, remedy.Say("choose another --name or remove that member"),
+				"the name %q is already used by member %s", c.Member.Name, o.ID)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -57,8 +58,8 @@ func CheckDeletable(p catalog.Package, now catalog.ClusterTime) error {
 		return nil
 	case catalog.StateOpen:
 		left := time.Duration(max(0, p.Lease-now)) * time.Millisecond
-		return errmsg.Errorf(catalog.ErrConflict, "package %s is still open; it expires automatically in %s unless the push continues; to end it now, run `symkeep package discard %[1]s`",
-			p.ID, left.Round(time.Second))
+		return errmsg.New(catalog.ErrConflict, remedy.DiscardNow.With(string(p.ID)),
+			"package %s is still open, and expires automatically in %s unless the push continues", p.ID, left.Round(time.Second))
 	}
 	return errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only good, failed or stuck packages can be deleted", p.ID, p.State)
 }
@@ -77,7 +78,8 @@ func (c DiscardPackage) apply(s *state) (any, error) {
 	case r.State == catalog.StateOpen:
 		s.expire(r)
 	case r.State != catalog.StateExpired:
-		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only an unfinished push can be discarded, so delete it instead", r.ID, r.State)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("delete it instead"),
+			"package %s is %s, and only an unfinished push can be discarded", r.ID, r.State)
 	}
 	r.Discarded, r.Reason = true, who("discarded", c.By, c.Reason)
 	s.putPackage(r)
@@ -192,8 +194,8 @@ func (s *state) contradicted(r *schema.PackageRow) error {
 				continue
 			}
 			if other, found := s.searchRivals(r, key.Key.Index(), key.Rank, f.Digest).firstConflict(key.Key, *f.Report); found {
-				return errmsg.Errorf(catalog.ErrConflict, "package %s: %q (sha256 %s) has the key %s, but package %s already serves a different file for that key (sha256 %s); delete package %s first",
-					id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, other.Digest, other.Pkg)
+				return errmsg.New(catalog.ErrConflict, remedy.Say("delete package %s first", other.Pkg),
+					"package %s: %q (sha256 %s) has the key %s, but package %s already serves a different file for that key (sha256 %s)", id, f.Path, f.Digest, key.Key.Paths()[0], other.Pkg, other.Digest)
 			}
 		}
 	}
@@ -214,7 +216,7 @@ func (c RetryPackage) apply(s *state) (any, error) {
 	case r.State != catalog.StateStuck && r.State != catalog.StateFailed:
 		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s; only stuck or failed packages can be retried", c.Package, r.State)
 	case r.Released || r.Swept > 0 || s.isExpiring(r.ReleaseDue()):
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the files of package %s are no longer stored; push it again", c.Package)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("push it again"), "the files of package %s are no longer stored", c.Package)
 	}
 	if err := s.limit(r, c.LimitedTo); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -74,7 +75,8 @@ func (s *state) putSettings(next catalog.Settings) {
 
 func (c ApplyLayout) apply(s *state) (any, error) {
 	if have := s.head.Layout.Version; c.Base != have {
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the plan is based on layout version %d, but the current version is %d; create a new plan", c.Base, have)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("create a new plan"),
+			"the plan is based on layout version %d, but the current version is %d", c.Base, have)
 	}
 	next := s.head.Clone().Settings
 	if c.Replicas != 0 {

@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 	"symkeep/raftfsm/view"
@@ -82,6 +83,6 @@ func (s *state) checkRestorer(r *schema.PackageRow, l catalog.Limit) error {
 }
 
 func (s *state) refuseRestorer(r *schema.PackageRow, key symid.Key, owner catalog.PackageID) error {
-	return errmsg.Errorf(catalog.ErrConflict, "package %s: %s belongs to product %q (package %s), which this token may not change; undelete it with a token for both products",
-		r.ID, keyText(key), schema.ProductOf(s.tx, owner), owner)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("undelete it with a token for both products"),
+		"package %s: %s belongs to product %q (package %s), which this token may not change", r.ID, keyText(key), schema.ProductOf(s.tx, owner), owner)
 }

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/schema"
 )
@@ -123,7 +124,8 @@ func (s *state) openRow(id catalog.PackageID) (*schema.PackageRow, error) {
 	case r.State != catalog.StateOpen:
 		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s is %s and no longer open for uploads", id, r.State)
 	case s.head.Clock > r.Lease:
-		return nil, errmsg.Errorf(catalog.ErrConflict, "package %s: the upload lease expired %d ms ago; push it again", id, s.head.Clock-r.Lease)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("push it again"),
+			"package %s: the upload lease expired %d ms ago", id, s.head.Clock-r.Lease)
 	}
 	return r, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -17,13 +18,14 @@ func (c AddUpstream) apply(s *state) (any, error) {
 	all := slices.Clone(s.head.Upstreams)
 	switch i := s.upstreamIndex(c.Upstream.Name); {
 	case i < 0 && len(all) >= catalog.MaxUpstreams:
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the limit of %d upstreams has been reached; remove one first", len(all))
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("remove one first"), "the limit of %d upstreams has been reached", len(all))
 	case i < 0:
 		all = append(all, c.Upstream)
 	case c.Replace:
 		all[i] = c.Upstream
 	case !bytes.Equal(schema.MustJSON(all[i]), schema.MustJSON(c.Upstream)):
-		return nil, errmsg.Errorf(catalog.ErrConflict, "upstream %s already exists with different settings; add --replace to overwrite them", c.Upstream.Name)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("add --replace to overwrite them"),
+			"upstream %s already exists with different settings", c.Upstream.Name)
 	}
 	s.putUpstreams(all)
 	return nil, nil
@@ -32,7 +34,7 @@ func (c AddUpstream) apply(s *state) (any, error) {
 func (c RemoveUpstream) apply(s *state) (any, error) {
 	i := s.upstreamIndex(c.Name)
 	if i < 0 {
-		return nil, errmsg.Errorf(catalog.ErrNotFound, "there is no upstream named %.64q; see `symkeep upstream list`", c.Name)
+		return nil, errmsg.New(catalog.ErrNotFound, remedy.ListUpstreams.With(), "there is no upstream named %.64q", c.Name)
 	}
 	s.putUpstreams(slices.Delete(slices.Clone(s.head.Upstreams), i, i+1))
 	return nil, nil

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -51,7 +52,7 @@ func (c SetBucket) apply(s *state) (any, error) {
 	b := &s.head.Bucket
 	outdated := c.TakeOver && c.Chain != nil && b.Chain.Newest.Number >= max(c.Chain.Newest.Number, 1)
 	if c.Number != b.Number || outdated {
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the bucket settings changed during this operation; see `symkeep bucket status`")
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("see `symkeep bucket status`"), "the backup settings changed during this operation")
 	}
 	before := *b
 	if c.Replace || b.URL == "" || c.Settings.URL == "" {
@@ -108,7 +109,7 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 		b.Proof.Asked = cmp.Or(b.Proof.Asked, s.index)
 	case c.Proof == nil:
 	case c.Proof.Asked != b.Proof.Asked:
-		return nil, errmsg.Errorf(catalog.ErrConflict, "the bucket comparison was restarted")
+		return nil, errmsg.Errorf(catalog.ErrConflict, "the backup comparison was restarted")
 	case c.Compare == nil:
 		b.Proof = *c.Proof
 	default:
@@ -142,7 +143,7 @@ func (c RecordBucketTasks) apply(s *state) (any, error) {
 // packed blob, in the order of the digests. Call it after ResetForNewCluster.
 func (f *FSM) AdoptBucket(url string, has func(catalog.Blob) (bool, error)) error {
 	if f.Bucket().URL == "" {
-		return errmsg.Errorf(catalog.ErrInvalid, "the catalog belongs to a cluster that has no bucket")
+		return errmsg.Errorf(catalog.ErrInvalid, "the catalog belongs to a cluster that has no backup location")
 	}
 	for after := (catalog.Digest{}); ; {
 		blobs, err := f.Blobs(after, editRows)

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // commandVersion is the version of every command's body that this build writes.
@@ -70,8 +71,8 @@ func Encode(c Command) ([]byte, error) {
 	}
 	b := append([]byte{kindOf(c), commandVersion}, body...)
 	if len(b) > MaxCommandBytes {
-		return nil, errmsg.Errorf(catalog.ErrInvalid, "command %T is %d bytes long, but log entries are limited to %d; send smaller chunks",
-			c, len(b), MaxCommandBytes)
+		return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("send smaller chunks"),
+			"command %T is %d bytes long, but log entries are limited to %d", c, len(b), MaxCommandBytes)
 	}
 	if _, err := Decode(b); err != nil {
 		return nil, errmsg.Errorf(catalog.ErrInvalid, "command %T: %w", c, err)
@@ -88,8 +89,8 @@ func Decode(b []byte) (Command, error) {
 	}
 	zero, ok := kinds[b[0]]
 	if !ok || b[1] != commandVersion {
-		return nil, fmt.Errorf("command kind %d, version %d is not supported by this build (command version %d); upgrade this node: %w",
-			b[0], b[1], commandVersion, ErrUndecodable)
+		return nil, errmsg.New(ErrUndecodable, remedy.Say("upgrade this node"),
+			"command kind %d, version %d is not supported by this build (command version %d)", b[0], b[1], commandVersion)
 	}
 	p := reflect.New(reflect.TypeOf(zero))
 	d := json.NewDecoder(bytes.NewReader(b[2:]))
@@ -102,8 +103,8 @@ func Decode(b []byte) (Command, error) {
 	}
 	c := p.Elem().Interface().(Command)
 	if r, ok := c.(RaiseFeature); ok && r.Level > MaxFeature {
-		return nil, fmt.Errorf("feature level %d is too new: this build supports levels up to %d; upgrade this node: %w",
-			r.Level, MaxFeature, ErrUndecodable)
+		return nil, errmsg.New(ErrUndecodable, remedy.Say("upgrade this node"),
+			"feature level %d is too new: this build supports levels up to %d", r.Level, MaxFeature)
 	}
 	return c, nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 )
@@ -263,7 +264,7 @@ func TestEncodeRefuses(t *testing.T) {
 func TestResultTravels(t *testing.T) {
 	w := newCluster(t)
 	r := w.do(raftfsm.RenewLease{Package: pkg(9), LeaseMillis: 1})
-	if err := r.AsError(); !errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrConflict) || !strings.Contains(err.Error(), string(pkg(9))) {
+	if err := r.AsError(); !errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrConflict) || !strings.Contains(errmsg.Line(err), string(pkg(9))) {
 		t.Errorf("AsError = %v, want ErrNotFound that names the package", err)
 	}
 	if err := (raftfsm.Result{Code: "of-a-newer-build", Error: "no"}).AsError(); err == nil || err.Error() != "no" {

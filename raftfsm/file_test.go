@@ -14,6 +14,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -70,7 +71,7 @@ func TestCorruptFileGivesAdvice(t *testing.T) {
 			t.Fatal(err)
 		}
 		raftfsm.CompactFrom(path, 0, math.MaxInt64, slog.New(slog.DiscardHandler))
-		if _, err := raftfsm.Open(path); !errors.Is(err, schema.ErrDamaged) || !strings.Contains(err.Error(), "restore a backup") {
+		if _, err := raftfsm.Open(path); !errors.Is(err, schema.ErrDamaged) || !strings.Contains(errmsg.Line(err), "restore a backup") {
 			t.Errorf("%s: Open = %v, want ErrDamaged with advice", name, err)
 		}
 		if _, err := raftfsm.OpenChecked(t.Context(), path); !errors.Is(err, schema.ErrDamaged) {

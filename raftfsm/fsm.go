@@ -14,6 +14,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/boltdb"
 	"symkeep/internal/sys/lockfile"
@@ -52,7 +54,7 @@ type FSM struct {
 
 var _ raft.BatchingFSM = (*FSM)(nil)
 
-const adviceOnDamage = "check the disk, and restore a backup only if fsck advises it"
+var adviceOnDamage = remedy.Say("check the disk, and restore a backup only if fsck advises it")
 
 // Open opens or creates the catalog at path. It waits at most a second for
 // another process to let go of the file, and refuses a schema it does not know.
@@ -60,7 +62,7 @@ const adviceOnDamage = "check the disk, and restore a backup only if fsck advise
 func Open(path string) (*FSM, error) {
 	f, err := open(path)
 	if errors.Is(err, schema.ErrDamaged) {
-		return nil, fmt.Errorf("%w; %s", err, adviceOnDamage)
+		return nil, errmsg.Advise(err, adviceOnDamage)
 	}
 	return f, err
 }

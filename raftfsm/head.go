@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -51,16 +52,17 @@ func loadHead(tx *bolt.Tx) (*schema.Head, error) {
 		return nil, fmt.Errorf("head row: %w", err)
 	}
 	if h.Schema != schema.Version {
-		return nil, fmt.Errorf("the catalog has schema %d, but this build reads schema %d; run the version that wrote it: %w", h.Schema, schema.Version, ErrVersion)
+		return nil, errmsg.New(ErrVersion, remedy.Say("run the version that wrote it"),
+			"the catalog has schema %d, but this build reads schema %d", h.Schema, schema.Version)
 	}
 	begun := h.NextMember > 1
 	switch {
 	case h.Feature > MaxFeature:
-		return nil, fmt.Errorf("the catalog is at feature level %d, but this build only supports levels up to %d; run the version that wrote it, or a newer one: %w",
-			h.Feature, MaxFeature, ErrVersion)
+		return nil, errmsg.New(ErrVersion, remedy.Say("run the version that wrote it, or a newer one"),
+			"the catalog is at feature level %d, but this build only supports levels up to %d", h.Feature, MaxFeature)
 	case h.Feature < MinFeature && begun:
-		return nil, fmt.Errorf("feature level %d is too old: this build needs at least level %d; run the version that wrote the catalog, and raise the level there first: %w",
-			h.Feature, MinFeature, ErrVersion)
+		return nil, errmsg.New(ErrVersion, remedy.Say("run the version that wrote the catalog, and raise the level there first"),
+			"feature level %d is too old: this build needs at least level %d", h.Feature, MinFeature)
 	}
 	if name := missingBucket(tx, h.Feature); name != nil && begun {
 		return nil, errmsg.Errorf(catalog.ErrInvalid, "table %s is missing", name)

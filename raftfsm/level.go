@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Running code knows two feature levels. What a level adds may be written once every member understands it, see RaiseFeature.
@@ -28,8 +29,8 @@ func (f *FSM) IsLegacy() bool { return f.FeatureLevel() < PreviousFeature }
 // refuses what the previous release cannot decode, and the error wraps catalog.ErrConflict.
 func CheckAppend(c Command, level int) error {
 	if level < PreviousFeature && !precedesRaise(c) {
-		return errmsg.Errorf(catalog.ErrUnavailable, "the cluster is starting, and has yet to raise its catalog from feature level %d; try again shortly",
-			level)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("try again shortly"),
+			"the cluster is starting, and has yet to raise its catalog from feature level %d", level)
 	}
 	return checkRaised(c, level)
 }
@@ -44,8 +45,8 @@ func checkRaised(c Command, level int) error {
 
 // NotRaised returns the error for a feature that is not available at a level below MaxFeature. It wraps catalog.ErrConflict.
 func NotRaised(level int) error {
-	return errmsg.Errorf(catalog.ErrConflict, "requires feature level %d, but the cluster uses %d: upgrade every member, then run `symkeep cluster feature raise`",
-		MaxFeature, level)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("upgrade every member, then run `symkeep cluster feature raise`"),
+		"this requires feature level %d, but the cluster uses %d", MaxFeature, level)
 }
 
 // precedesRaise reports whether a command founds a cluster, or keeps one running until its raise. Every level can apply these.

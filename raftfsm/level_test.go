@@ -13,6 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm"
 )
@@ -69,7 +70,7 @@ func TestBeginsLikeReleased(t *testing.T) {
 	old := newCluster(t)
 	raftfsm.ForceFeature(old.fsm, 3)
 	old.close()
-	if f, err := raftfsm.Open(old.path); !errors.Is(err, raftfsm.ErrVersion) || !strings.Contains(err.Error(), "raise the level there") {
+	if f, err := raftfsm.Open(old.path); !errors.Is(err, raftfsm.ErrVersion) || !strings.Contains(errmsg.Line(err), "raise the level there") {
 		t.Errorf("Open at level 3 = %v, %v, want a refusal that says what to do", f, err)
 	}
 }
@@ -162,7 +163,7 @@ func TestHigherLevel(t *testing.T) {
 	snap := io.NopCloser(bytes.NewReader(raftfsm.ForceFeature(w.fsm, raftfsm.MaxFeature+1)))
 	target := newCluster(t)
 	want := fingerprint(target.fsm)
-	if err := target.fsm.Restore(snap); !errors.Is(err, raftfsm.ErrSnapshot) || !strings.Contains(err.Error(), fmt.Sprintf("feature level %d", raftfsm.MaxFeature+1)) {
+	if err := target.fsm.Restore(snap); !errors.Is(err, raftfsm.ErrSnapshot) || !strings.Contains(errmsg.Line(err), fmt.Sprintf("feature level %d", raftfsm.MaxFeature+1)) {
 		t.Errorf("Restore = %v, want a refusal that names the level", err)
 	}
 	if got := fingerprint(target.fsm); got != want {
@@ -171,7 +172,7 @@ func TestHigherLevel(t *testing.T) {
 	if err := w.fsm.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if f, err := raftfsm.Open(w.path); !errors.Is(err, raftfsm.ErrVersion) || !strings.Contains(err.Error(), "run the version that wrote it") {
+	if f, err := raftfsm.Open(w.path); !errors.Is(err, raftfsm.ErrVersion) || !strings.Contains(errmsg.Line(err), "run the version that wrote it") {
 		t.Errorf("Open = %v, %v, want a refusal that says what to do", f, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -34,7 +35,7 @@ func TestLimitedAddressSpace(t *testing.T) {
 	if err := os.Truncate(large, 9<<30); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := raftfsm.Open(large); err == nil || !strings.Contains(err.Error(), "ulimit -v") {
+	if _, err := raftfsm.Open(large); err == nil || !strings.Contains(errmsg.Line(err), "ulimit -v") {
 		t.Errorf("Open of a catalog that exceeds the limit = %v, want an error that names the limit", err)
 	}
 }

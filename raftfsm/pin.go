@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/internal/pins"
 	"symkeep/raftfsm/schema"
 )
@@ -24,7 +25,7 @@ func (c PinRelease) apply(s *state) (any, error) {
 		return nil, err
 	}
 	if !catalog.IsReleaseVersion(c.Version) {
-		return nil, errmsg.Errorf(catalog.ErrInvalid, "an empty version is not a release; pin its packages by ID")
+		return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("pin its packages by ID"), "an empty version is not a release")
 	}
 	version := pins.Version{Product: c.Product, Key: c.Version}
 	live := slices.DeleteFunc(slices.Collect(version.Packages(s.tx)), func(r *schema.PackageRow) bool { return !r.State.Live() })

@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/schema"
 )
 
@@ -40,7 +41,8 @@ func (c ChangeAcceptances) apply(s *state) (any, error) {
 		row.Acceptances += len(changed)
 	}
 	if !c.Withdraw && row.Acceptances > catalog.MaxAcceptances {
-		return nil, errmsg.Errorf(catalog.ErrConflict, "product %s would have more than %d accepted gaps; withdraw some, and accept whole directories instead", c.Product, catalog.MaxAcceptances)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("withdraw some, and accept whole directories instead"),
+			"product %s would have more than %d accepted gaps", c.Product, catalog.MaxAcceptances)
 	}
 	for _, a := range c.Acceptances {
 		if c.Withdraw {

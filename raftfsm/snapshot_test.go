@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 )
 
@@ -306,7 +307,7 @@ func TestViewsAfterClose(t *testing.T) {
 // TestSecondOpen refuses a file that another process has open.
 func TestSecondOpen(t *testing.T) {
 	w := newWorld(t)
-	if f, err := raftfsm.Open(w.path); err == nil || !strings.Contains(err.Error(), w.path) {
+	if f, err := raftfsm.Open(w.path); err == nil || !strings.Contains(errmsg.Line(err), w.path) {
 		t.Errorf("second Open = %v, %v, want an error that names the file", f, err)
 	}
 	other := filepath.Join(t.TempDir(), "junk.db")

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // maxBacklog limits how many digests a Backlog keeps in memory. A larger catalog is read in several batches.
@@ -154,11 +156,11 @@ func (b *Backlog) describe(d catalog.Digest, node catalog.NodeID) error {
 	b.r.mu.Unlock()
 	switch settings := b.r.cfg.Catalog.Settings(); {
 	case settings.RepairPaused:
-		text += "; repair is paused: run `symkeep cluster repl resume`"
+		return errmsg.New(nil, remedy.Say("run `symkeep cluster repl resume`"), "%s, but repair is paused", text)
 	case failing:
-		text += "; the last attempt failed: see `symkeep cluster repl status`"
+		return errmsg.New(nil, remedy.Say("see `symkeep cluster repl status`"), "%s, and the last attempt failed", text)
 	case settings.RepairRate > 0:
-		text += fmt.Sprintf("; repair is limited to %d bytes per second: see `symkeep cluster repl set-rate`", settings.RepairRate)
+		return errmsg.New(nil, remedy.Say("see `symkeep cluster repl set-rate`"), "%s, and repair is limited to %d bytes per second", text, settings.RepairRate)
 	}
 	return errors.New(text)
 }

@@ -3,13 +3,14 @@ package replication
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
@@ -98,7 +99,7 @@ func (r *Replicator) actOnBucket(ctx context.Context, a action, row catalog.Blob
 		err = r.remove(ctx, evict, row.Digest)
 	}
 	if work == repo.Read && repo.IsBad(err) {
-		r.log.Warn("object is missing or corrupt in the bucket", "blob", row.Digest, "err", err)
+		r.log.Warn("object is missing or corrupt in the backup location", "blob", row.Digest, "err", err)
 		state, err = catalog.ObjectAbsent, nil
 	}
 	if err != nil {
@@ -127,7 +128,7 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 		err := s.Verify(ctx, row)
 		if errors.Is(err, bucket.ErrUnreadable) && len(row.Holders) == 0 {
 			// No node could replace the object, so keep trying it for debuggers. The next comparison decides whether it is lost.
-			return fmt.Errorf("%v: %w", err, bucket.ErrUnavailable)
+			return errmsg.Errorf(bucket.ErrUnavailable, "%v", err)
 		}
 		return err
 	case peerapi.ReadBackObject:
@@ -135,7 +136,7 @@ func (r *Replicator) runHere(ctx context.Context, t peerapi.ObjectTask, row cata
 	case peerapi.ProbeObject:
 		return s.CheckLasts(ctx, row)
 	}
-	return fmt.Errorf("unknown bucket task %q: upgrade this node", t.Kind)
+	return errmsg.New(nil, remedy.Say("upgrade this node"), "unknown bucket task %q", t.Kind)
 }
 
 // openForUpload opens this node's copy. If this node uploads for a peer and is no holder, it downloads a temporary copy.
@@ -238,7 +239,7 @@ func (r *Replicator) bucketLoop(ctx context.Context) error {
 		}
 		seen, wereAway, scanned = b, away, time.Now()
 		if err := r.scanForBucket(ctx); err != nil && ctx.Err() == nil {
-			r.log.Warn("could not scan for blobs to upload to the bucket", "err", err)
+			r.log.Warn("could not scan for blobs to upload to the backup location", "err", err)
 		}
 		if took = time.Since(scanned); changed {
 			r.Hurry()

@@ -108,7 +108,7 @@ func (b *remoteBlob) identifyObject(ctx context.Context) error {
 	case r.opening <- struct{}{}:
 		defer func() { <-r.opening }()
 	case <-ctx.Done():
-		return fmt.Errorf("%d other requests are already waiting for the bucket", maxOpening)
+		return fmt.Errorf("%d other requests are already waiting for the backup location", maxOpening)
 	}
 	err := b.identify(ctx, r.cfg.Stall)
 	if err == nil && b.Size() > maxRemembered && b.row.Packed.Container == catalog.ContainerCab {

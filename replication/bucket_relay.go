@@ -103,7 +103,7 @@ func (r *Replicator) newTask(kind peerapi.ObjectTaskKind, row catalog.Blob) peer
 	return peerapi.ObjectTask{Kind: kind, Bucket: r.cfg.Bucket.State().Number, Digest: row.Digest, Key: row.ObjectKey()}
 }
 
-var errUnreachable = errmsg.Errorf(catalog.ErrUnavailable, "this node cannot reach the bucket either")
+var errUnreachable = errmsg.Errorf(catalog.ErrUnavailable, "this node cannot reach the backup location either")
 
 // RunObjectTask runs a task for a peer, with the same checks as a task of this node. It never passes the task on.
 func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (result peerapi.ObjectTaskResult, err error) {
@@ -120,13 +120,13 @@ func (r *Replicator) RunObjectTask(ctx context.Context, t peerapi.ObjectTask) (r
 	case err != nil:
 		return result, err
 	case t != r.newTask(t.Kind, row) || row.Retired:
-		return result, errmsg.Errorf(catalog.ErrConflict, "object %s: the blob or the bucket has changed since the request was sent", t.Key)
+		return result, errmsg.Errorf(catalog.ErrConflict, "object %s: the blob or the backup location has changed since the request was sent", t.Key)
 	case t.Kind == peerapi.FetchObject:
 		return result, r.fetchForPeer(ctx, t.Digest)
 	}
 	err = r.runHere(ctx, t, row)
 	if repo.IsBad(err) && t.Kind != peerapi.UploadObject {
-		return peerapi.ObjectTaskResult{Bad: err.Error()}, nil
+		return peerapi.ObjectTaskResult{Bad: errmsg.Line(err)}, nil
 	}
 	if err != nil {
 		err = errmsg.Errorf(catalog.ErrUnavailable, "%v", err)

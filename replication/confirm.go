@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // MaxHave bounds one Have.
@@ -277,5 +278,5 @@ func noCopy(d catalog.Digest, silent []error) error {
 	if len(silent) > 0 {
 		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: no reachable member holds a copy: %v", d, errors.Join(silent...))
 	}
-	return errmsg.Errorf(catalog.ErrNotFound, "blob %s: no member holds a copy, upload it again", d)
+	return errmsg.New(catalog.ErrNotFound, remedy.Say("upload it again"), "no member holds a copy of blob %s", d)
 }

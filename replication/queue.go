@@ -3,7 +3,6 @@ package replication
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -12,6 +11,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/boltdb"
 )
 
@@ -147,7 +148,8 @@ func (i item) encode() []byte {
 
 func decodeItem(k, v []byte) (item, error) {
 	if len(k) != len(catalog.Digest{}) || len(v) != itemSize {
-		return item{}, fmt.Errorf("queue item has a %d-byte key and a %d-byte value, expected 32 and %d; stop the node and remove local.db to rebuild it", len(k), len(v), itemSize)
+		return item{}, errmsg.New(nil, remedy.Say("stop the node and remove local.db to rebuild it"),
+			"queue item has a %d-byte key and a %d-byte value, expected 32 and %d", len(k), len(v), itemSize)
 	}
 	return item{
 		digest:   catalog.Digest(k),
@@ -314,7 +316,8 @@ func (q *queue) take(now time.Time, l lane, n int, skip map[catalog.Digest]bool)
 		k, _ := c.Seek([]byte{l.from})
 		for k != nil && k[0] <= l.to {
 			if len(k) != dueKeySize {
-				return fmt.Errorf("queue key has %d bytes, expected %d; stop the node and remove local.db to rebuild it", len(k), dueKeySize)
+				return errmsg.New(nil, remedy.Say("stop the node and remove local.db to rebuild it"),
+					"queue key has %d bytes, expected %d", len(k), dueKeySize)
 			}
 			d := catalog.Digest(k[9:])
 			later := time.UnixMilli(int64(binary.BigEndian.Uint64(k[1:]))).Sub(now)

@@ -75,7 +75,7 @@ func (r *Replicator) Open(ctx context.Context, d catalog.Digest) (Blob, error) {
 		return r.openRemote(ctx, said)
 	}
 	if !row.InBucket {
-		err = fmt.Errorf("blob %s: %w", d, api.ErrLost)
+		err = errmsg.Errorf(api.ErrLost, "all replicas of blob %s are lost", d)
 	}
 	return nil, err
 }

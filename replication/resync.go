@@ -537,5 +537,5 @@ func (r *Replicator) noteOutcome(ctx context.Context, o outcome) {
 			break
 		}
 	}
-	r.failing[o.digest] = o.err.Error()
+	r.failing[o.digest] = errmsg.Line(o.err)
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -58,7 +59,8 @@ func (r *Replicator) Replicate(ctx context.Context, d catalog.Digest, want int) 
 func (r *Replicator) localReceipt(d catalog.Digest) (catalog.Receipt, error) {
 	e, ok := r.local(d)
 	if !ok {
-		return catalog.Receipt{Digest: d}, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: replicate: this node has no intact copy: upload it again", d)
+		return catalog.Receipt{Digest: d}, errmsg.New(catalog.ErrUnavailable, remedy.Say("upload it again"),
+			"blob %s: this node has no intact copy to replicate", d)
 	}
 	// The form is read here: since the caller stored the blob, that of another node
 	// may have taken its place.
@@ -193,7 +195,8 @@ func shortOf(ctx context.Context, rc catalog.Receipt, want int, refused []error)
 	if ctx.Err() != nil {
 		cause = ctx.Err()
 	}
-	return fmt.Errorf("blob %s: stored on only %d of the %d required members; bring the other members back online: %v: %w", rc.Digest, len(rc.Holders), want, errors.Join(refused...), cause)
+	return errmsg.New(cause, remedy.Say("bring the other members back online"),
+		"blob %s is stored on only %d of the %d required members: %v", rc.Digest, len(rc.Holders), want, errors.Join(refused...))
 }
 
 // source prefers this node among the holders.

@@ -82,7 +82,7 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 		e.Object, e.Details = string(made.id), made.details()
 	}
 	if failure, ok := rc.UserValue(failureKey{}).(*api.Error); ok {
-		e.Error = access.Redact(failure.Message)
+		e.Error = access.Redact(failure.Text)
 	}
 	if reason, ok := rc.UserValue(failedTestKey{}).(*string); ok && *reason != "" {
 		e.Outcome, e.Error = audit.Failed, access.Redact(*reason)

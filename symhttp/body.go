@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // chunkBytes is how much of a body has to arrive within Config.ChunkTimeout.
@@ -27,7 +28,8 @@ func Receive[T any](rq *Request, what string, size int64, read func(body io.Read
 	acquired := s.uploads.acquire(s.waits)
 	_ = rq.SetReadDeadline(time.Now().Add(s.cfg.ReadTimeout)) // the wait does not count against the client; fails only if it is gone
 	if !acquired {
-		return answer, errmsg.Errorf(catalog.ErrUnavailable, "%s: this node is busy with %d other uploads: try again later", what, s.cfg.MaxUploads)
+		return answer, errmsg.New(catalog.ErrUnavailable, remedy.Say("try again later"),
+			"%s: this node is busy with %d other uploads", what, s.cfg.MaxUploads)
 	}
 	defer s.uploads.release()
 	return ReceiveUnlimited(rq, size, read)

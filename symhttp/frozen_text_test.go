@@ -23,7 +23,7 @@ func TestFrozenText(t *testing.T) {
 	w.health = []health.Check{{Name: "leader"}}
 	addr := start(t, testConfig(), w.public(t))
 
-	const tokenAdvice = ": set SYMKEEP_TOKEN"
+	const tokenAdvice = "set SYMKEEP_TOKEN" // otherwise, a released client adds its own advice
 	for _, tt := range []struct{ path, header, want string }{
 		{"/", "Accept: */*", "symkeep " + testConfig().Version + "\n"},
 		{"/readyz", "Accept: */*", "[+] leader ok\n"},

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 	"symkeep/symhttp/openapi"
@@ -165,7 +166,7 @@ func TestMountRefuses(t *testing.T) {
 			symhttp.Get("/api/v1/new", catalog.RoleReader, symhttp.Show(w.Usage), "show something"),
 		}}
 		tt.change(&g, &g.Routes[0])
-		if err := s.Mount(g); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if err := s.Mount(g); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("Mount = %v, want %q", err, tt.want)
 		}
 	}

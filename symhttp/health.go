@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api/health"
+	"symkeep/internal/errmsg"
 )
 
 // probeTimeout bounds a health check: a node that cannot say is not well.
@@ -60,7 +61,7 @@ func report(rc *fasthttp.RequestCtx, checks []health.Check) {
 			continue
 		}
 		status = http.StatusServiceUnavailable
-		fmt.Fprintf(&b, "[-] %s: %s\n", c.Name, strings.ReplaceAll(c.Err.Error(), "\n", "; "))
+		fmt.Fprintf(&b, "[-] %s: %s\n", c.Name, strings.ReplaceAll(errmsg.Line(c.Err), "\n", "; "))
 	}
 	if status == http.StatusOK {
 		b.WriteString("ok\n")

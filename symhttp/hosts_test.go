@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )
@@ -18,7 +19,7 @@ func unpinPages(c *api.Client) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := c.Unpin(r.Context(), packageID, api.DeleteRequest{}); err != nil {
 			w.WriteHeader(http.StatusForbidden)
-			_, _ = io.WriteString(w, err.Error())
+			_, _ = io.WriteString(w, errmsg.Line(err))
 		}
 	})
 }

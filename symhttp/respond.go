@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp/conns"
 	"symkeep/symhttp/gate"
 )
@@ -34,6 +35,11 @@ func (r *refusal) Unwrap() error { return r.err }
 // Refuse returns an error for a malformed request, which Fail answers with the given status. It wraps catalog.ErrInvalid.
 func Refuse(status int, format string, args ...any) error {
 	return &refusal{status, errmsg.Errorf(catalog.ErrInvalid, format, args...)}
+}
+
+// RefuseWith is like Refuse for an error with a remedy.
+func RefuseWith(status int, r remedy.Remedy, format string, args ...any) error {
+	return errmsg.Advise(Refuse(status, format, args...), r)
 }
 
 // Fail answers with an error as JSON. It is the only function that turns errors into status codes.
@@ -53,12 +59,9 @@ func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	if errors.As(err, &off) {
 		rc.Response.Header.Set(api.HeaderUploadOffset, strconv.FormatInt(off.Acked, 10))
 	}
-	fromScript := len(rc.Request.Header.Peek(api.HeaderScript)) > 0
-	if fromScript {
-		e.Message = render.ForPage(e.Message)
-	}
 	switch e.Status {
 	case http.StatusUnauthorized:
+		fromScript := len(rc.Request.Header.Peek(api.HeaderScript)) > 0
 		if !fromScript { // the browser would hold the request while it asks for a password
 			rc.Response.Header.Set("WWW-Authenticate", Challenge)
 		}
@@ -135,7 +138,7 @@ func (s *Server) panicked(rc *fasthttp.RequestCtx, r any) {
 	rc.Response.Reset()
 	if s.public == nil || s.public.inGroup(RawPath(rc)) {
 		rc.SetConnectionClose()
-		s.Fail(rc, errors.New("internal error; see the server log for details"))
+		s.Fail(rc, errmsg.New(nil, remedy.Say("see the server log for details"), "internal error"))
 		return
 	}
 	Reset(rc)

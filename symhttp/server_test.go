@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/api/health"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 )
 
@@ -28,7 +29,7 @@ func TestConfigReportsEverything(t *testing.T) {
 	}
 	err := symhttp.Config{MaxConns: 3}.Validate()
 	for _, want := range []string{"node name", "connections: 3", "json bytes", "command bytes", "uploads", "minimum rate", "stream bytes", "read timeout", "drain timeout"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
+		if err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("Validate() = %v, want it to name %q", err, want)
 		}
 	}

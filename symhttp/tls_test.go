@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth/nodeauthtest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp"
 )
 
@@ -122,7 +123,7 @@ func TestHandshake(t *testing.T) {
 			}
 			c.Close()
 		}
-		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

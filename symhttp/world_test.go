@@ -225,6 +225,8 @@ func (w *world) LocateNowWithin(catalog.Scope, []symid.Key) (catalog.Candidate, 
 	return catalog.Candidate{}, catalog.ErrUnavailable
 }
 
+func (w *world) HasNoLogins() bool { return false }
+
 func (w *world) Version() uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -57,7 +57,7 @@ func program(t *testing.T, dir string, env []string, args ...string) *exec.Cmd {
 func TestStrangeConfig(t *testing.T) {
 	for _, tt := range []struct{ content, text string }{
 		{strings.Repeat("\x00", 2<<20), "larger than 1 MiB"},
-		{"product: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8: save the file as UTF-8"},
+		{"product: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8\nhint: save the file as UTF-8"},
 		{"\ufeffproduct: app\r\ncomment: Gr\xfc\xdfe\r\n", "line 2: not UTF-8"},
 		{"\xff\xfea\x00:\x00\n\x00\t\x00b\x00", "line 2 is indented with a tab"},
 	} {

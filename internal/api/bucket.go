@@ -49,7 +49,7 @@ type NotBackingUp struct {
 }
 
 // NotBackingUpPrefix begins every description of that state.
-const NotBackingUpPrefix = "not backing up: "
+const NotBackingUpPrefix = catalog.NotBackingUpPrefix
 
 // NeedsTakeOver returns the state with its default advice. A plain take-over is always safe to recommend, because it changes
 // nothing if it would leave packages behind.

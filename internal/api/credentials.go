@@ -120,9 +120,11 @@ func (c *caller) explainRefusal(e *Error) {
 	token := c.token.Load()
 	anonymous := token == nil && c.user == nil && !strings.Contains(c.base, "/t/")
 	switch {
-	case anonymous && e.Status == http.StatusUnauthorized: // the node's remedy is meant for other clients
-		e.Reword("this request needs a token", remedy.Say(getToken+"; to create the first token, add --data-dir on a node"))
+	case e.Remedy.ID == remedy.SendToken: // that is worded for other clients
+		e.Reword(e.Text, remedy.Say(getToken))
 	case !e.Remedy.IsZero():
+	case anonymous && e.Status == http.StatusUnauthorized: // an older node has its advice in the text
+		e.Reword("this request needs a token", remedy.Say(getToken))
 	case anonymous:
 		e.Reword(e.Text, remedy.Say(getToken))
 	case token != nil && token.until != nil:

@@ -3,7 +3,6 @@ package catalog_test
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -12,15 +11,6 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
-
-// TestText: a sentinel that an error wraps several times is told once.
-func TestText(t *testing.T) {
-	err := fmt.Errorf("node a: no leader: %w", catalog.ErrUnavailable)
-	err = fmt.Errorf("no leader could remove b: %v: %w", fmt.Errorf("%w: %w", err, catalog.ErrUnavailable), catalog.ErrUnavailable)
-	if got, want := errmsg.Line(err), "no leader could remove b: node a: no leader: unavailable for now"; got != want {
-		t.Errorf("Text = %q, want %q", got, want)
-	}
-}
 
 func TestCheckPath(t *testing.T) {
 	for _, ok := range []string{"a", "bin/prog", "x64/Release/foo bar.pdb", "lib/libstdc++.so.6", strings.Repeat("a/", 100) + "b"} {
@@ -97,8 +87,8 @@ func TestSettingsValidate(t *testing.T) {
 		t.Errorf("defaults: %v", err)
 	}
 	err := catalog.Settings{Replicas: 17, MailTo: []string{"a@b", ""}}.Validate()
-	for _, want := range []string{"replicas 17", "mail-from", "empty address"} {
-		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), want) {
+	for _, want := range []string{"replicas 17", "sender address", "empty address"} {
+		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("Validate() = %v, want an ErrInvalid that names %q", err, want)
 		}
 	}

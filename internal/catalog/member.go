@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"fmt"
 	"net"
 	"regexp"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A NodeID identifies a node. It is the random UUID in its data directory, in
@@ -104,39 +104,31 @@ func DefaultSettings() Settings { return Settings{Replicas: 3} }
 
 // Validate reports every problem at once; errors wrap ErrInvalid.
 func (s Settings) Validate() error {
-	var bad []string
+	var bad []error
 	if s.RepairDelay < 0 || s.RepairDelay > MaxRepairDelay.Milliseconds() {
-		bad = append(bad, fmt.Sprintf("repair delay of %d ms, expected 0 to %d", s.RepairDelay, MaxRepairDelay.Milliseconds()))
+		bad = append(bad, errmsg.Errorf(ErrInvalid, "repair delay of %d ms, expected 0 to %d", s.RepairDelay, MaxRepairDelay.Milliseconds()))
 	}
 	if s.RepairRate < 0 || s.ScrubRate < 0 {
-		bad = append(bad, fmt.Sprintf("rates must not be negative (found %d and %d bytes per second)", s.RepairRate, s.ScrubRate))
+		bad = append(bad, errmsg.Errorf(ErrInvalid, "rates must not be negative (found %d and %d bytes per second)", s.RepairRate, s.ScrubRate))
 	}
 	if s.Replicas < 1 || s.Replicas > 16 {
-		bad = append(bad, fmt.Sprintf("replicas %d, expected 1 to 16", s.Replicas))
+		bad = append(bad, errmsg.Errorf(ErrInvalid, "replicas %d, expected 1 to 16", s.Replicas))
 	}
 	if len(s.MailTo) > 0 && s.MailFrom == "" {
-		bad = append(bad, "mail-to requires mail-from")
+		bad = append(bad, errmsg.New(ErrInvalid, remedy.SetSender.With(), "sending email requires a sender address"))
 	}
 	if slices.Contains(s.MailTo, "") {
-		bad = append(bad, "mail-to contains an empty address")
+		bad = append(bad, errmsg.Errorf(ErrInvalid, "the list of recipients contains an empty address"))
 	}
-	if err := PolicyOf(s.Policy).Validate(); err != nil {
-		bad = append(bad, err.Error())
-	}
-	if err := CheckURL(s.URL); err != nil {
-		bad = append(bad, err.Error())
-	}
-	if err := checkNotifyRules(s.NotifyRules, s.MailFrom); err != nil {
-		bad = append(bad, err.Error())
-	}
-	if err := checkIgnoredModules(s.IgnoredModules); err != nil {
-		bad = append(bad, err.Error())
-	}
-	if err := checkRetention(s.Retention, slices.Concat(s.PinTags, s.ExcludedTags)); err != nil {
-		bad = append(bad, err.Error())
-	}
-	if len(bad) > 0 {
-		return errmsg.Errorf(ErrInvalid, "settings: %s", strings.Join(bad, "; "))
+	bad = append(bad,
+		PolicyOf(s.Policy).Validate(),
+		CheckURL(s.URL),
+		checkNotifyRules(s.NotifyRules, s.MailFrom),
+		checkIgnoredModules(s.IgnoredModules),
+		checkRetention(s.Retention, slices.Concat(s.PinTags, s.ExcludedTags)),
+	)
+	if err := errmsg.Join(bad...); err != nil {
+		return errmsg.Errorf(ErrInvalid, "%w", err)
 	}
 	return nil
 }

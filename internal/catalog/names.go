@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // This file owns the way in which people write products and branches in tokens, and in notification, retention and trust rules: names
@@ -14,7 +15,7 @@ import (
 
 const wordAll = "all"
 
-var errNoNames = errors.New("the list has no value: enter a name, or all")
+var errNoNames = errmsg.New(nil, remedy.Say("enter a name, or all"), "the list has no value")
 
 // ParseNames reads the values of a form field or a repeated flag. It returns nil if they are blank or say all. Errors wrap ErrInvalid.
 func ParseNames(texts ...string) ([]string, error) {
@@ -38,7 +39,7 @@ func ParseGrantedProducts(texts ...string) ([]string, error) {
 		return nil, err
 	}
 	if at := slices.IndexFunc(names, func(name string) bool { return !NewPattern(name).IsExact() }); at >= 0 {
-		return nil, errmsg.Errorf(ErrInvalid, "%.80q: access cannot be granted by a pattern: list each product, or write all", names[at])
+		return nil, errmsg.New(ErrInvalid, remedy.Say("list each product, or write all"), "%.80q: access cannot be granted by a pattern", names[at])
 	}
 	return names, nil
 }
@@ -84,7 +85,7 @@ func (l *nameList) add(name string, isQuoted bool) error {
 		l.names = append(l.names, name)
 	}
 	if l.all && len(l.names) > 0 {
-		return errors.New(`all cannot be part of a list; if it is a name, write "all" in quotes`)
+		return errmsg.New(nil, remedy.Say(`if it is a name, write "all" in quotes`), "all cannot be part of a list")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An Outcome is what a NotifyRule can ask for.
@@ -228,18 +229,19 @@ func (r NotifyRule) validate(from string) error {
 	}
 	for i, o := range r.On {
 		if !slices.Contains(outcomes, o) || slices.Contains(r.On[:i], o) {
-			return errmsg.Errorf(ErrInvalid, "invalid --on value %.32q: use good, fixed, failed, stuck or alarm, each at most once", o)
+			return errmsg.New(ErrInvalid, remedy.Say("set --on to one or more of good, fixed, failed, stuck and alarm"),
+				"unknown or repeated event %.32q", o)
 		}
 	}
 	switch {
 	case len(r.On) == 0:
-		return errmsg.Errorf(ErrInvalid, "no events are selected: set --on to one or more of good, fixed, failed, stuck and alarm")
+		return errmsg.New(ErrInvalid, remedy.SelectEvents.With(), "no events are selected")
 	case len(r.To) == 0 || len(r.To) > MaxNotifyTargets || slices.Contains(r.To, ""):
 		return errmsg.Errorf(ErrInvalid, "found %d targets, expected 1 to %d non-empty targets", len(r.To), MaxNotifyTargets)
 	case !r.Mails() && len(r.To) > 1:
 		return errmsg.Errorf(ErrInvalid, "found %d targets, but a webhook, github or gitlab target needs a rule of its own", len(r.To))
 	case r.Mails() && from == "":
-		return errmsg.Errorf(ErrInvalid, "sending email requires a sender address: run `symkeep cluster mail set --from ADDRESS`")
+		return errmsg.New(ErrInvalid, remedy.SetSender.With(), "sending email requires a sender address")
 	case len(r.Domains) > 0 && !r.Mails() || len(r.Domains) > MaxNotifyTargets || slices.Contains(r.Domains, ""):
 		return errmsg.Errorf(ErrInvalid, "found %d domains; only email rules can have domains, and at most %d non-empty ones", len(r.Domains), MaxNotifyTargets)
 	case r.Mails() && r.Secret != "":
@@ -253,15 +255,15 @@ func (r NotifyRule) validate(from string) error {
 	case r.Format != "" && r.Format != FormatText && r.Format != FormatTeams:
 		return errmsg.Errorf(ErrInvalid, "format %.32q: expected full, text or teams", r.Format)
 	case r.WantsAlarms() && r.SetsStatus():
-		return errmsg.Errorf(ErrInvalid, "alarms cannot be sent as a commit status: use --webhook or --to")
+		return errmsg.New(ErrInvalid, remedy.Say("use --webhook or --to"), "alarms cannot be sent as a commit status")
 	case r.WantsAlarms() && len(r.Addresses()) == 0:
-		return errmsg.Errorf(ErrInvalid, "an alarm has no author or pusher: add an email address")
+		return errmsg.New(ErrInvalid, remedy.Say("add an email address"), "an alarm has no author or pusher")
 	case r.Product != "" && len(r.Products) > 0, r.Branch != "" && len(r.Branches) > 0:
 		return errmsg.Errorf(ErrInvalid, "set either product or products, and either branch or branches")
 	case slices.Contains(r.Products, ""), slices.Contains(r.Branches, ""):
 		return errmsg.Errorf(ErrInvalid, "a list of products or branches contains an empty name")
 	case r.OnlyAlarms() && (r.Product+r.Branch != "" || r.HasLists()):
-		return errmsg.Errorf(ErrInvalid, "alarms apply to the whole cluster: remove --product and --branch")
+		return errmsg.New(ErrInvalid, remedy.ClearProducts.With(), "alarms apply to the whole cluster")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestMatchPattern(t *testing.T) {
@@ -42,7 +43,7 @@ func TestNotifyRules(t *testing.T) {
 	if !mail.Wants(catalog.OutcomeFixed) || mail.Wants(catalog.OutcomeFailed) {
 		t.Error("a rule for good packages: want fixed and not failed ones")
 	}
-	if err := (catalog.Settings{Replicas: 3, NotifyRules: []catalog.NotifyRule{mail}}).Validate(); err == nil || !strings.Contains(err.Error(), "mail set --from") {
+	if err := (catalog.Settings{Replicas: 3, NotifyRules: []catalog.NotifyRule{mail}}).Validate(); err == nil || !strings.Contains(errmsg.Line(err), "mail set --from") {
 		t.Errorf("Validate without a sender = %v, want the command that sets it", err)
 	}
 	if err := settings(mail, mail).Validate(); !errors.Is(err, catalog.ErrInvalid) {

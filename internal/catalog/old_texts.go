@@ -29,6 +29,30 @@ func OldErrorText(message string) string {
 // and looks for these words, and has no code for them.
 func SaysNoSuchRoute(message string) bool { return strings.Contains(message, "no such route") }
 
+var levelInRefusal = lazyre.New(`the cluster uses (\d+):`)
+
+// LevelInRefusal returns the cluster's feature level from the text with which a leader of any release refuses an outdated node.
+func LevelInRefusal(refusal string) (level int, found bool) {
+	match := levelInRefusal().FindStringSubmatch(refusal)
+	if match == nil {
+		return 0, false
+	}
+	level, err := strconv.Atoi(match[1])
+	return level, err == nil
+}
+
+// The catalog stores only a code and a text for an alarm. These words tell apart the causes that share a code, so they must not change.
+const (
+	NotBackingUpPrefix = "not backing up: "
+	MiscountedText     = "the catalog's counters are wrong"
+)
+
+// IsAboutNotBackingUp reports whether an alarm says that the cluster has stopped its backups.
+func (a Alarm) IsAboutNotBackingUp() bool { return strings.HasPrefix(a.Text, NotBackingUpPrefix) }
+
+// IsAboutCounters reports whether an alarm says that a catalog's counters differ from its rows.
+func (a Alarm) IsAboutCounters() bool { return strings.Contains(a.Text, MiscountedText) }
+
 // Below feature level 17, the catalog stores a finding without its FindingLinks, and below level 18 without its FindingFacts. The code
 // below recovers them from the message. The state machine replays old logs with these results, so they must never change.
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // VersionTags is the pattern of the tags that pinned by default below feature level 20.
@@ -62,7 +63,7 @@ func (s Settings) PinOf(p Package) string {
 // CheckUnpinned returns an error that wraps ErrConflict if a package is pinned.
 func CheckUnpinned(id PackageID, pin string) error {
 	if pin != "" {
-		return errmsg.Errorf(ErrConflict, "package %s: %s: unpin it first with symkeep package unpin", id, pin)
+		return errmsg.New(ErrConflict, remedy.UnpinFirst.With(string(id)), "package %s is protected (%s)", id, pin)
 	}
 	return nil
 }

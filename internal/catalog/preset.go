@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -78,7 +79,8 @@ func (u Upstream) Complete() (Upstream, error) {
 	}
 	if u.URL == "" && upstreamNameForm().MatchString(u.Name) {
 		if preset.Name == "" {
-			return u, errmsg.Errorf(ErrInvalid, "upstream %s: specify a URL, or use one of the presets (%s)", u.Name, PresetNames())
+			return u, errmsg.New(ErrInvalid, remedy.Say("specify one, or use one of the presets (%s)", PresetNames()),
+				"upstream %s has no URL", u.Name)
 		}
 		if len(u.Kinds) == 0 && cmp.Or(u.Protocol, preset.Protocol) == preset.Protocol {
 			u.Kinds = preset.Kinds
@@ -93,7 +95,8 @@ func (u Upstream) Complete() (Upstream, error) {
 		u.URL = strings.TrimSuffix(u.URL, "/buildid") // other programs want it in the URL
 	}
 	if u.Own && u.IsPreset() {
-		return u, errmsg.Errorf(ErrInvalid, "upstream %s: --own would send your private file names to a public server; use --only to allow specific names instead", u.Name)
+		return u, errmsg.New(ErrInvalid, remedy.Say("use --only to allow specific names instead"),
+			"upstream %s: --own would send your private file names to a public server", u.Name)
 	}
 	return u, u.Validate()
 }
@@ -108,10 +111,11 @@ var (
 func checkSupported(address string) error {
 	switch {
 	case folderForm().MatchString(address):
-		return errmsg.Errorf(ErrInvalid, "an upstream needs an HTTP URL; to copy the files from a file share or directory, use `symkeep import --follow DIR`")
+		return errmsg.New(ErrInvalid, remedy.Say("to copy the files from a file share or directory, use `symkeep import --follow DIR`"),
+			"an upstream needs an HTTP URL")
 	case bucketForm().MatchString(address):
-		return errmsg.Errorf(ErrInvalid, "signed requests are not supported, so use the HTTP URL of a public bucket, without a query string; for a private bucket, "+
-			"mount it and run `symkeep import --follow DIR`")
+		return errmsg.New(ErrInvalid, remedy.Say("use the HTTP URL of a public bucket, without a query string, or mount the bucket and run `symkeep import --follow DIR`"),
+			"signed requests are not supported")
 	}
 	return nil
 }

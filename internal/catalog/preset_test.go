@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestPresets(t *testing.T) {
@@ -39,7 +40,7 @@ func TestComplete(t *testing.T) {
 			t.Errorf("%+v.Complete() = %+v, %v, want %+v", tt.in, got, err, tt.want)
 		}
 	}
-	if _, err := (upstream{Name: "microsft"}).Complete(); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), "microsoft, nuget") {
+	if _, err := (upstream{Name: "microsft"}).Complete(); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), "microsoft, nuget") {
 		t.Errorf("Complete of an unknown preset = %v, want the list of presets", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A RetentionRule says how long packages are kept. The first rule that applies to a package decides: the package is deleted
@@ -91,13 +92,13 @@ func (r RetentionRule) Hides(later RetentionRule) bool {
 func (r RetentionRule) Validate() error {
 	switch {
 	case !r.Forever && r.Last == 0 && r.Days == 0 && r.Used == 0:
-		return errmsg.Errorf(ErrInvalid, "retention rule %q keeps nothing; add last=N, days=N, used=N or forever", r)
+		return errmsg.New(ErrInvalid, remedy.AddLimit.With(), "retention rule %q keeps nothing", r)
 	case r.Forever && r.Last+r.Days+r.Used > 0:
 		return errmsg.Errorf(ErrInvalid, "retention rule %q: forever cannot be combined with a limit", r)
 	case r.Last < 0 || r.Last > maxRetentionLast || min(r.Days, r.Used) < 0 || max(r.Days, r.Used) > MaxRetentionDays:
 		return errmsg.Errorf(ErrInvalid, "retention rule %q: expected at most %d builds and %d days", r, maxRetentionLast, MaxRetentionDays)
 	case r.Imported != "" && r.Imported != OnlyImported && r.Imported != NotImported:
-		return errmsg.Errorf(ErrInvalid, "retention rule %q: use imported=yes or imported=no", r)
+		return errmsg.Errorf(ErrInvalid, "retention rule %q: expected imported=yes or imported=no", r)
 	}
 	return cmp.Or(
 		CheckText("product in a retention rule", r.Product, maxPattern),

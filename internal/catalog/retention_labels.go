@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A LabelFilter lists the labels that a package must have to match a retention rule, as sorted lines of the form KEY=PATTERN.
@@ -36,7 +39,7 @@ func (f LabelFilter) with(pair string) (LabelFilter, error) {
 		return "", fmt.Errorf("label %.40q: expected KEY=VALUE, such as channel=nightly", pair)
 	}
 	if f.Patterns()[key] != "" {
-		return "", fmt.Errorf("label %.40q appears twice; write a separate rule for each value", key)
+		return "", errmsg.New(nil, remedy.Say("write a separate rule for each value"), "label %.40q appears twice", key)
 	}
 	pairs := append(f.Pairs(), key+"="+pattern)
 	slices.Sort(pairs)

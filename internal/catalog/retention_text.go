@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // maxRuleText bounds the text of a retention rule, in bytes.
@@ -145,7 +146,7 @@ func (p *ruleParser) parseImported() error {
 	case "no", "false":
 		p.rule.Imported = NotImported
 	default:
-		return fmt.Errorf("imported=%.20q: use imported=yes or imported=no", value)
+		return errmsg.Errorf(nil, "imported=%.20q: expected yes or no", value)
 	}
 	return nil
 }
@@ -176,7 +177,7 @@ func (p *ruleParser) names(field string) ([]string, error) {
 		p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace)
 	}
 	if list.isEmpty() {
-		return nil, fmt.Errorf("%s= has no value; omit it to match everything", field)
+		return nil, errmsg.New(nil, remedy.Say("omit it to match everything"), "%s= has no value", field)
 	}
 	if list.all {
 		return []string{""}, nil
@@ -209,7 +210,7 @@ func (p *ruleParser) number(field string) (int, error) {
 		}
 	}
 	if field == "last" {
-		return 0, fmt.Errorf("last=%.20q: expected a number of builds (1 or more); use days= to keep packages by age", text)
+		return 0, errmsg.New(nil, remedy.Say("use days= to keep packages by age"), "last=%.20q: expected a number of builds (1 or more)", text)
 	}
 	return 0, fmt.Errorf("%s=%.20q: expected a number of days (1 or more), such as 14, 14d or 2w", field, text)
 }

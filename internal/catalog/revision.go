@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Section is a group of settings that are read and replaced together.
@@ -43,4 +44,4 @@ func (r Revision) Section() Section {
 }
 
 // ErrOutdated is the error of a change that is based on another revision than the current one. It wraps ErrConflict.
-var ErrOutdated = errmsg.Errorf(ErrConflict, "review the current settings, and try again")
+var ErrOutdated = errmsg.New(ErrConflict, remedy.Say("review the current settings, and try again"), "the settings have changed in the meantime")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/lazyre"
 )
@@ -239,7 +240,7 @@ var (
 // secret, because a user may have written a password there.
 func (u Upstream) Validate() error {
 	if !upstreamNameForm().MatchString(u.Name) {
-		return errmsg.Errorf(ErrInvalid, "upstream name: use up to 64 lowercase letters, digits, dots, dashes and underscores, such as vendor-sdk")
+		return errmsg.Errorf(ErrInvalid, "invalid upstream name: expected up to 64 lowercase letters, digits, dots, dashes and underscores, such as vendor-sdk")
 	}
 	for _, check := range []func() error{u.checkConnection, u.checkKinds, u.checkPatterns, u.checkHosts} {
 		if err := check(); err != nil {
@@ -252,7 +253,8 @@ func (u Upstream) Validate() error {
 // CheckChecksum returns an error if NeedsChecksum can have no effect. The catalog accepts such an upstream.
 func (u Upstream) CheckChecksum() error {
 	if u.NeedsChecksum && !u.HasKind(SymbolPortablePDB) {
-		return errors.New("only portable PDBs have a checksum, and this upstream does not serve them: omit --needs-checksum, or change --kind or --protocol")
+		return errmsg.New(nil, remedy.Say("omit --needs-checksum, or change --kind or --protocol"),
+			"only portable PDBs have a checksum, and this upstream does not serve them")
 	}
 	return nil
 }
@@ -261,9 +263,11 @@ func (u Upstream) checkConnection() error {
 	url := upstreamURLForm().FindStringSubmatch(u.URL)
 	switch {
 	case url == nil || len(u.URL) > MaxText:
-		return errors.New("expected a URL such as https://symbols.example.org/store, without a query string; put credentials in a secret (--secret)")
+		return errmsg.New(nil, remedy.Say("put credentials in a secret (--secret)"),
+			"expected a URL such as https://symbols.example.org/store, without a query string")
 	case u.Proxy != "" && (len(u.Proxy) > MaxText || !proxyURLForm().MatchString(u.Proxy)):
-		return errors.New("expected a proxy URL such as http://proxy.example.org:3128; put credentials in a secret (--proxy-secret)")
+		return errmsg.New(nil, remedy.Say("put credentials in a secret (--proxy-secret)"),
+			"expected a proxy URL such as http://proxy.example.org:3128")
 	case !secretNameForm().MatchString(u.Secret) || !secretNameForm().MatchString(u.ProxySecret):
 		return errors.New("expected the name of a secret, such as vendor-token, not its value")
 	case u.ProxySecret != "" && u.Proxy == "":
@@ -271,13 +275,14 @@ func (u Upstream) checkConnection() error {
 	case u.AllowAnonymous && u.Secret == "":
 		return errors.New("--allow-anonymous requires --secret")
 	case u.Secret != "" && url[1] == "http" && !IsLoopback(strings.Trim(url[2], "[]")):
-		return errors.New("http would send the secret unencrypted: use https")
+		return errmsg.New(nil, remedy.Say("use https"), "http would send the secret unencrypted")
 	case u.Secret != "" && u.Redirect:
 		return errors.New("--redirect cannot be combined with --secret, because redirected debuggers do not know the secret")
 	case u.Own && u.Redirect:
 		return errors.New("--redirect cannot be combined with --own, because redirected debuggers could download purged files")
 	case len(u.Authority) > MaxAuthority:
-		return fmt.Errorf("the CA certificates take up %d bytes, but the limit is %d; include only this server's CA", len(u.Authority), MaxAuthority)
+		return errmsg.New(nil, remedy.Say("include only this server's CA"),
+			"the CA certificates take up %d bytes, but the limit is %d", len(u.Authority), MaxAuthority)
 	case strings.Contains(u.Authority, "PRIVATE KEY"):
 		return errors.New("the CA file contains a private key; it must contain only certificates")
 	}
@@ -301,7 +306,8 @@ func (u Upstream) checkKinds() error {
 	}
 	for i, k := range u.Kinds {
 		if !slices.Contains(kinds, k) || slices.Contains(u.Kinds[:i], k) {
-			return fmt.Errorf("kind %.32q: the %s protocol supports %s; list each kind at most once", k, u.Protocol, JoinKinds(kinds))
+			return errmsg.New(nil, remedy.Say("list each kind at most once"),
+				"kind %.32q: the %s protocol supports %s", k, u.Protocol, JoinKinds(kinds))
 		}
 	}
 	return nil

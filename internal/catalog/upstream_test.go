@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -134,7 +135,7 @@ func TestUpstreamValidate(t *testing.T) {
 		if tt.want == "" && err == nil {
 			continue
 		}
-		if tt.want == "" || !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hunter2") {
+		if tt.want == "" || !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%+v.Validate() = %v, want %q and no password", u, err, tt.want)
 		}
 	}

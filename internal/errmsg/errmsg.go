@@ -10,6 +10,8 @@ package errmsg
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"symkeep/internal/render/remedy"
 )
@@ -64,6 +66,19 @@ func Advise(err error, r remedy.Remedy) error {
 		return nil
 	}
 	return &message{text: err, remedy: r}
+}
+
+// Join is like errors.Join for a list of problems. If there are several, each keeps its remedy on its own line of the text.
+func Join(errs ...error) error {
+	errs = slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
+	if len(errs) < 2 {
+		return errors.Join(errs...)
+	}
+	var lines []string
+	for _, err := range errs {
+		lines = append(lines, Line(err))
+	}
+	return New(errors.Join(errs...), remedy.Remedy{}, "%s", strings.Join(lines, "\n"))
 }
 
 // RemedyOf returns the remedy of an error, or the zero value.

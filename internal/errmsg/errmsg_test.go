@@ -42,3 +42,18 @@ func TestOneRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestJoin(t *testing.T) {
+	kind := errors.New("kind")
+	first := errmsg.New(nil, remedy.Say("add one"), "no name")
+	second := errmsg.New(kind, remedy.Say("remove one"), "two sizes")
+	if err := errmsg.Join(nil, nil); err != nil {
+		t.Errorf("Join of no problems = %v", err)
+	}
+	if err := errmsg.Join(nil, first); err.Error() != "no name" || errmsg.RemedyOf(err).Text != "add one" {
+		t.Errorf("Join of one problem = %q with the remedy %q", err, errmsg.RemedyOf(err))
+	}
+	if err := errmsg.Join(first, second); errmsg.Line(err) != "no name; add one\ntwo sizes; remove one" || !errors.Is(err, kind) {
+		t.Errorf("Join of two problems = %q, want each with its own remedy", errmsg.Line(err))
+	}
+}

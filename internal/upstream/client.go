@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // ErrMiss says that the upstream does not have the file.
@@ -184,7 +186,8 @@ func (c *Client) probe(ctx context.Context, r Request) error {
 	if _, err := io.Copy(io.Discard, io.LimitReader(d, maxIgnored)); err != nil {
 		return &OutageError{Err: fmt.Errorf("the response is truncated: %w", err)}
 	}
-	return errors.New("status 200 for a file that does not exist, expected 404: check the URL, and whether the response comes from a proxy or a login page")
+	return errmsg.New(nil, remedy.Say("check the URL, and whether the response comes from a proxy or a login page"),
+		"status 200 for a file that does not exist, expected 404")
 }
 
 // send sends one request.
@@ -276,34 +279,40 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 	case status >= 500, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
 		return &OutageError{Err: errors.New(text), Status: status, RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
 	}
-	return &refusal{status, text + c.advice(resp, checksum)}
+	meaning, advice := c.explain(resp, checksum)
+	return errmsg.Advise(&refusal{status, text + meaning}, remedy.Say("%s", advice))
 }
 
-// advice returns the end of the text of a refusal.
-func (c *Client) advice(resp *http.Response, checksum string) string {
-	text, flag := ", expected 200 or 404", ""
-	if c.mayNeedChecksum(checksum) {
-		flag = "; if the server has only portable PDBs, add it with --needs-checksum"
-	}
+// explain returns the end of the text of a refusal, and what to do about it. Either may be empty.
+func (c *Client) explain(resp *http.Response, checksum string) (meaning, advice string) {
+	const unexpected = ", expected 200 or 404"
 	switch resp.StatusCode {
 	case http.StatusBadRequest:
-		return text + flag
+		if c.mayNeedChecksum(checksum) {
+			advice = "if the server has only portable PDBs, add it with --needs-checksum"
+		}
+		return unexpected, advice
 	case http.StatusUnauthorized:
 		if wantsWindowsLogin(resp.Header) {
-			return ": the server requires Windows authentication, which symkeep does not support: enable Basic authentication on it, or mount its store and run symkeep import --follow"
+			return ": the server requires Windows authentication, which symkeep does not support",
+				"enable Basic authentication on it, or mount its store and run symkeep import --follow"
 		}
-		return ": check the upstream's secret"
+		return "", "check the upstream's secret"
 	case http.StatusNonAuthoritativeInfo: // Source: dotnet/diagnostics#1320
-		return ", which suggests a login page: check the upstream's secret (for Azure DevOps, use the form :TOKEN)"
+		return ", which suggests a login page", "check the upstream's secret (for Azure DevOps, use the form :TOKEN)"
 	case http.StatusForbidden:
+		advice = fmt.Sprintf("check the upstream's secret, and whether the server accepts this node's address and its user agent %q", c.env.UserAgent)
 		if isFromBucket(resp) {
-			return ": check the upstream's secret, or add it with --forbidden-is-miss if it is a public bucket" + flag
+			advice = "check the upstream's secret, or add it with --forbidden-is-miss if it is a public bucket"
 		}
-		return fmt.Sprintf(": check the upstream's secret, and whether the server accepts this node's address and its user agent %q", c.env.UserAgent) + flag
+		if c.mayNeedChecksum(checksum) {
+			advice += "; if the server has only portable PDBs, add it with --needs-checksum"
+		}
+		return "", advice
 	case http.StatusProxyAuthRequired:
-		return ": check the proxy secret"
+		return "", "check the proxy secret"
 	}
-	return text
+	return unexpected, ""
 }
 
 // isFromBucket reports whether an error response looks like that of an object store. S3, Google Cloud Storage and Azure describe errors

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/upstream"
 )
 
@@ -37,7 +38,7 @@ func get(t *testing.T, u catalog.Upstream, env upstream.Environment, path, check
 	defer c.Close()
 	d, err := c.Get(t.Context(), upstream.NewRequest(keyOf(t, path), checksum))
 	if err != nil {
-		return err.Error(), err
+		return errmsg.Line(err), err
 	}
 	defer d.Close()
 	b, err := io.ReadAll(d)
@@ -244,7 +245,7 @@ func TestProbe(t *testing.T) {
 	for status, want := range map[int]string{404: "<nil>", 200: "a file that does not exist", 500: "status 500"} {
 		s := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		c := upstream.NewClient(catalog.Upstream{URL: s.URL, Protocol: catalog.ProtocolDebuginfod}, upstream.Environment{})
-		if err := c.Probe(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+		if err := c.Probe(t.Context()); !strings.Contains(errmsg.Line(fmt.Errorf("%w", err)), want) {
 			t.Errorf("Probe with status %d = %v, want %q", status, err, want)
 		}
 		c.Close()

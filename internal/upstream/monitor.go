@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 // A Monitor knows whether one upstream answers. It judges the server only by probes and by the time without any answer, because the
@@ -136,7 +138,7 @@ func (m *Monitor) EndProbe(began time.Time, err error) {
 	case time.Since(began) < slowFailure || outage.RetryAfter > 0:
 		m.refuse(outage)
 	case outage.Status == 0 || m.failed.After(m.answered): // a gateway may fail for a probe while its server extracts a file
-		m.own = silence{cmp.Or(m.own.since, began), err.Error()}
+		m.own = silence{cmp.Or(m.own.since, began), errmsg.Line(err)}
 	}
 }
 
@@ -167,13 +169,13 @@ func (m *Monitor) Outlook(patience time.Duration) (Outlook, string) {
 	defer m.mu.Unlock()
 	switch s := m.silence(); {
 	case m.refusal != nil && time.Now().Before(m.paused):
-		return Paused, m.refusal.Error()
+		return Paused, errmsg.Line(m.refusal)
 	case s.failure != "":
 		return Dead, s.failure
 	case s.length() >= cmp.Or(patience, downAfter+m.took):
 		return Silent, s.reason()
 	case patience == 0 && m.refusal != nil:
-		return Dead, m.refusal.Error()
+		return Dead, errmsg.Line(m.refusal)
 	}
 	return Answering, ""
 }
@@ -187,7 +189,7 @@ func (m *Monitor) State() (Health, string) {
 	defer m.mu.Unlock()
 	switch {
 	case m.last != nil:
-		return HealthFailing, m.last.Error()
+		return HealthFailing, errmsg.Line(m.last)
 	case !m.answered.IsZero():
 		return HealthOK, ""
 	}

@@ -12,6 +12,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A zone is a class of addresses. A redirect may lead to a public address or an allowed host, or stay on its machine. Otherwise an
@@ -119,7 +122,8 @@ func (c *Client) checkRedirect(ctx context.Context, from *url.URL, remote net.Ad
 		case z == zoneReserved:
 			return nil, fmt.Errorf("it points to the %s address %s, which nodes never contact", z, a.Unmap())
 		case z == zonePrivate && !sameMachine && !c.isAllowed(to):
-			return nil, fmt.Errorf("it points to the %s address %s: if you trust the host, add the upstream with --allow-host %.80q", z, a.Unmap(), to.Host)
+			return nil, errmsg.New(nil, remedy.Say("if you trust the host, add the upstream with --allow-host %.80q", to.Host),
+				"it points to the %s address %s", z, a.Unmap())
 		}
 	}
 	if c.usesProxy(to) {

@@ -7,11 +7,14 @@ import (
 	"net/http"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
 // errPointer is no miss, because a debugger that can read the share gets the file from this upstream.
-var errPointer = errors.New("the store has only a pointer (file.ptr), which nodes do not follow: mount the store, and run symkeep import --follow")
+var errPointer = errmsg.New(nil, remedy.Say("mount the store, and run symkeep import --follow"),
+	"the store has only a pointer (file.ptr), which nodes do not follow")
 
 // pointerForm matches a file.ptr with a path. Other pointers have a message that explains a miss.
 var pointerForm = lazyre.New(`^(PATH:|\\\\|/|[A-Za-z]:[\\/])`)

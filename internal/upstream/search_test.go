@@ -166,7 +166,7 @@ func TestGitLab(t *testing.T) {
 
 // TestRefusedLogin uses a stand-in for Azure DevOps, as dotnet/diagnostics#1320 describes it.
 func TestRefusedLogin(t *testing.T) {
-	for schemes, want := range map[string]string{"Negotiate NTLM": "Windows authentication", "NTLM Basic": "401 Unauthorized: check the upstream's secret"} {
+	for schemes, want := range map[string]string{"Negotiate NTLM": "Windows authentication", "NTLM Basic": "401 Unauthorized; check the upstream's secret"} {
 		s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header()["Www-Authenticate"] = strings.Fields(schemes)
 			if r.Header.Get("X-TFS-FedAuthRedirect") == "Suppress" {

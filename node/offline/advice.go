@@ -9,18 +9,18 @@ import (
 // command returns a command line for the data directory, in backquotes.
 func command(dir, subcommand string) string { return "`" + datadir.Command(dir, subcommand) + "`" }
 
-// A remedy is the best way out for a node whose catalog, log or snapshot is missing or corrupt.
-type remedy int
+// A wayOut is the best choice for a node whose catalog, log or snapshot is missing or corrupt.
+type wayOut int
 
 const (
-	byRepair    remedy = iota // the node is provably alone, and fsck can rebuild the file
+	byRepair    wayOut = iota // the node is provably alone, and fsck can rebuild the file
 	byRecovery                // it seems to be alone, but needs a new log
 	byRejoining               // it has other members, which know more than it does
 	byBackup                  // nothing in the data directory can produce an intact catalog
 )
 
-// remedy also returns the timeline that a repair or a recovery would use.
-func (sv *survey) remedy() (remedy, timeline) {
+// wayOut also returns the timeline that a repair or a recovery would use.
+func (sv *survey) wayOut() (wayOut, timeline) {
 	tl, found := sv.bestTimeline()
 	switch {
 	case !found:
@@ -36,7 +36,7 @@ func (sv *survey) remedy() (remedy, timeline) {
 }
 
 // advice says what to do about a missing or corrupt catalog, log or snapshot.
-func (sv *survey) advice(r remedy, tl timeline) string {
+func (sv *survey) advice(r wayOut, tl timeline) string {
 	switch r {
 	case byRepair:
 		return fmt.Sprintf("run %s, which rebuilds the file; this loses %s", command(sv.dir, "fsck --repair"), sv.loss(tl))

@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/raftfsm"
@@ -43,7 +45,7 @@ func (c *fsck) checkStores(ctx context.Context) (*survey, error) {
 	for _, repair := range repairs {
 		changed, err := repair(ctx, sv)
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("the repair did not finish, so fix the cause and run it again: %w", err), sv.close())
+			return nil, errors.Join(errmsg.New(nil, remedy.Say("fix the cause and run it again"), "the repair did not finish: %w", err), sv.close())
 		}
 		if !changed {
 			continue
@@ -101,7 +103,7 @@ func (c *fsck) reportStores(sv *survey) {
 	if errors.Join(sv.catalogErr, sv.logErr, sv.snapshotErr) == nil {
 		return
 	}
-	r, tl := sv.remedy()
+	r, tl := sv.wayOut()
 	if c.rebuildFailed {
 		r = byBackup
 	}
@@ -120,7 +122,7 @@ func (c *fsck) repairCatalog(ctx context.Context, sv *survey) (bool, error) {
 	if sv.catalogErr == nil {
 		return false, nil
 	}
-	r, tl := sv.remedy()
+	r, tl := sv.wayOut()
 	if r != byRepair {
 		return false, nil
 	}
@@ -152,7 +154,7 @@ func (c *fsck) repairSnapshot(_ context.Context, sv *survey) (changed bool, err 
 	if sv.snapshotErr == nil || sv.catalogErr != nil {
 		return false, nil
 	}
-	r, tl := sv.remedy()
+	r, tl := sv.wayOut()
 	if r != byRepair {
 		return false, nil
 	}

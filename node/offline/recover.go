@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/node/internal/datadir"
@@ -86,9 +87,9 @@ type survivor struct {
 func inUse(dir string, err error) error {
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return errmsg.Errorf(catalog.ErrUnavailable, "data directory %s is in use: stop its node first: %v", dir, err)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("stop its node first"), "data directory %s is in use: %v", dir, err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: run this command as root, or as the user who owns %s", err, dir)
+		return errmsg.Advise(err, remedy.Say("run this command as root, or as the user who owns %s", dir))
 	}
 	return err
 }
@@ -96,8 +97,8 @@ func inUse(dir string, err error) error {
 // makePlan chooses the state from which the cluster continues, and describes it.
 func (s *survivor) makePlan() (err error) {
 	if s.fsm != nil && s.fsm.ClusterID() != "" && s.fsm.ClusterID() != s.plan.ClusterID {
-		return errmsg.Errorf(catalog.ErrConflict, "data directory %s: cluster-id says %q, but the catalog belongs to cluster %s: restore the cluster-id file",
-			s.dir, s.plan.ClusterID, s.fsm.ClusterID())
+		return errmsg.New(catalog.ErrConflict, remedy.Say("restore the cluster-id file"),
+			"data directory %s: cluster-id says %q, but the catalog belongs to cluster %s", s.dir, s.plan.ClusterID, s.fsm.ClusterID())
 	}
 	if s.resumeAt, err = s.readResumeAt(); err != nil {
 		return err
@@ -107,8 +108,8 @@ func (s *survivor) makePlan() (err error) {
 	}
 	tl, found := s.bestTimeline()
 	if !found {
-		return errmsg.Errorf(catalog.ErrConflict, "data directory %s has no usable catalog, and its Raft log and snapshot cannot rebuild one: recover another surviving node; if there is none, %s",
-			s.dir, s.backupAdvice())
+		return errmsg.New(catalog.ErrConflict, remedy.Say("recover another surviving node; if there is none, %s", s.backupAdvice()),
+			"data directory %s has no usable catalog, and its Raft log and snapshot cannot rebuild one", s.dir)
 	}
 	s.timeline = tl
 	s.plan.Applied, s.plan.Snapshot = s.applied(), s.snapshotIndex()
@@ -138,7 +139,7 @@ func (s *survivor) readResumeAt() (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
 	if err != nil {
-		return 0, errmsg.Errorf(catalog.ErrInvalid, "%s: %.40q is not a valid log index: remove the file", path, b)
+		return 0, errmsg.New(catalog.ErrInvalid, remedy.Say("remove the file"), "%s: %.40q is not a valid log index", path, b)
 	}
 	return n, nil
 }

@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/source"
 	"symkeep/internal/store/lineage"
@@ -161,7 +162,7 @@ func (r *restore) claimDir(mark string) (lock *os.File, err error) {
 		return nil, err
 	}
 	if lockfile.Taken(lockfile.Lock(dir)) { // other errors mean that the file system cannot lock a directory
-		return nil, errors.Join(errmsg.Errorf(catalog.ErrConflict, "another restore into this directory is running: wait for it to finish"), dir.Close())
+		return nil, errors.Join(errmsg.New(catalog.ErrConflict, remedy.Say("wait for it to finish"), "another restore into this directory is running"), dir.Close())
 	}
 	if err := r.prepareDir(mark); err != nil {
 		return nil, errors.Join(err, lockfile.Close(dir))
@@ -182,14 +183,15 @@ func (r *restore) prepareDir(mark string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		for _, e := range entries {
 			if e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), datadir.RestoringFile+".") {
-				return errmsg.Errorf(catalog.ErrConflict, "the directory is not empty (it contains %s): use an empty directory", e.Name())
+				return errmsg.New(catalog.ErrConflict, remedy.Say("use an empty directory"), "the directory is not empty (it contains %s)", e.Name())
 			}
 		}
 		return durable.WriteFile(dir, datadir.RestoringFile, []byte(mark))
 	case err != nil:
 		return err
 	case strings.TrimSpace(string(old)) != mark:
-		return errmsg.Errorf(catalog.ErrConflict, "the directory contains an interrupted restore of another backup file: empty the directory")
+		return errmsg.New(catalog.ErrConflict, remedy.Say("empty the directory"),
+			"the directory contains an interrupted restore of another backup file")
 	}
 	for _, name := range []string{"fsm.db", "fsm.db.new", "raft", "local.db", "cluster-id", "node-id", "tmp", datadir.AlarmFile, oldDownload} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {

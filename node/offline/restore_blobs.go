@@ -20,6 +20,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm"
@@ -52,9 +53,8 @@ func (r *restore) addBlobs(ctx context.Context, fsm *raftfsm.FSM) error {
 // checkBlobDirs returns an error if the request names directories, but no blob was found at all. They are probably the wrong ones.
 func (r *restore) checkBlobDirs() error {
 	if b := r.result.Blobs; len(r.cfg.Blobs) > 0 && b.Wanted > 0 && b.Missing+b.Damaged == b.Wanted {
-		return errmsg.Errorf(catalog.ErrNotFound, "%s: no usable copy of the %d blobs that the catalog needs was found (%d corrupt copies): restore again with the "+
-			"directory that contains the blobs, or omit the directory to restore only the catalog",
-			strings.Join(r.cfg.Blobs, ", "), b.Wanted, b.Damaged)
+		return errmsg.New(catalog.ErrNotFound, remedy.Say("restore again with the directory that contains the blobs, or omit the directory to restore only the catalog"),
+			"%s: no usable copy of the %d blobs that the catalog needs was found (%d corrupt copies)", strings.Join(r.cfg.Blobs, ", "), b.Wanted, b.Damaged)
 	}
 	return nil
 }
@@ -133,7 +133,8 @@ func (r *restore) addBlob(ctx context.Context, b catalog.Blob) error {
 		return r.useFile(b, other, target)
 	}
 	if denied != nil {
-		return fmt.Errorf("blob %s: %w for user %s: give this user read access to all files in that directory, then restore again", b.Digest, denied, userName())
+		return errmsg.New(nil, remedy.Say("give this user read access to all files in that directory, then restore again"),
+			"blob %s: %w for user %s", b.Digest, denied, userName())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

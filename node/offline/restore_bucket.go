@@ -3,16 +3,15 @@ package offline
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/source"
 	"symkeep/node/internal/bucketbackup/savedcatalog"
@@ -35,7 +34,7 @@ func (r *restore) fromBucket(ctx context.Context) error {
 	defer r.bucket.Close()
 	switch err := r.readHistory(ctx); {
 	case errors.Is(err, bucket.ErrNoBackup):
-		return errmsg.Errorf(catalog.ErrNotFound, "%v; to use a file from `symkeep backup save`, pass that file", err)
+		return errmsg.New(catalog.ErrNotFound, remedy.Say("check that it is mounted, or pass a file from `symkeep backup save` instead"), "%v", err)
 	case err != nil:
 		return err
 	}
@@ -69,17 +68,19 @@ func (r *restore) fromBucket(ctx context.Context) error {
 		err := r.download(ctx, lastResort)
 		return r.finish(ctx, err)
 	case len(r.result.Skipped) > 0:
-		return fmt.Errorf("every backup in %s is corrupt or deleted: recover an earlier version of these objects, or use another backup; the newest is %s", u, r.result.Skipped[0])
+		return errmsg.New(nil, remedy.Say("recover an earlier version of these objects, or use another backup"),
+			"every backup in %s is corrupt or deleted (the newest is %s)", u, r.result.Skipped[0])
 	case r.history.oldest != "":
 		return errmsg.Errorf(catalog.ErrNotFound, "%s contains no backup from before %s; the oldest is %s", u, r.cfg.Before.UTC().Format(time.RFC3339), r.history.oldest)
 	}
-	return errmsg.Errorf(catalog.ErrNotFound, "%s contains no backup under %s: use the same URL and prefix that you passed to `symkeep bucket set`", u, catalog.CatalogPrefix)
+	return errmsg.New(catalog.ErrNotFound, remedy.Say("use the same URL and prefix that you passed to `symkeep bucket set`"),
+		"%s contains no backup under %s", u, catalog.CatalogPrefix)
 }
 
 // openBucket sets r.bucket. The caller closes it.
 func (r *restore) openBucket(url string) (err error) {
 	r.bucket, err = source.Open(url, r.cfg, func(err error) {
-		r.report("waiting up to %s for the bucket: %v", render.Duration(r.cfg.BucketPatience), err)
+		r.report("waiting up to %s for the backup location: %v", render.Duration(r.cfg.BucketPatience), err)
 	})
 	return err
 }
@@ -132,10 +133,12 @@ func (r *restore) download(ctx context.Context, l catalog.ChainLink) error {
 }
 
 func (r *restore) skip(key string, why error) {
-	prefix := key + ": "
+	if content, ok := errors.AsType[*savedcatalog.ContentError](why); ok {
+		why = content.Err
+	}
 	if !slices.Contains(r.skippedKeys, key) && len(r.skippedKeys) < maxSkipped {
 		r.skippedKeys = append(r.skippedKeys, key)
-		r.result.Skipped = append(r.result.Skipped, prefix+strings.TrimPrefix(why.Error(), prefix))
+		r.result.Skipped = append(r.result.Skipped, key+": "+why.Error())
 	}
 }
 

@@ -3,12 +3,12 @@ package offline
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
 	"runtime/debug"
 
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
 	"symkeep/raftfsm/schema"
@@ -35,7 +35,7 @@ func (r *restore) finish(ctx context.Context, unpackErr error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil || errors.Is(err, schema.ErrDamaged) { // bbolt panics on a corrupt page
-			err = fmt.Errorf("%w: use another backup", unpackErr)
+			err = errmsg.Advise(unpackErr, remedy.Say("use another backup"))
 		}
 	}()
 	return r.createNode(ctx)

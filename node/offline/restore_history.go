@@ -29,7 +29,7 @@ type history struct {
 
 // readHistory fills r.history with the end of the backup chain, any objection, and the newer catalogs that no link refers to.
 func (r *restore) readHistory(ctx context.Context) (err error) {
-	r.report("searching the bucket for backups")
+	r.report("searching the backup location for backups")
 	h := &r.history
 	chain, err := repo.ReadChain(ctx, r.bucket)
 	r.result.Unreadable = chain.Unreadable

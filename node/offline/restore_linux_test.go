@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/testenv/locktest"
 	"symkeep/node/nodetest/clustertest"
@@ -44,7 +45,7 @@ func TestRestoreUnreadable(t *testing.T) {
 		}()
 	}
 	r, err := offline.Restore(t.Context(), api.RestoreRequest{Source: file, DataDir: data, Blobs: []string{filepath.Join(dir, "blobs")}}, nil)
-	if !errors.Is(err, fs.ErrPermission) || !strings.Contains(err.Error(), blob+": permission denied for user ") || r.Blobs.Damaged != 0 {
+	if !errors.Is(err, fs.ErrPermission) || !strings.Contains(errmsg.Line(err), blob+": permission denied for user ") || r.Blobs.Damaged != 0 {
 		t.Errorf("Restore = %d damaged, %v, want none, and that permission to read %s was denied", r.Blobs.Damaged, err, blob)
 	}
 }

@@ -110,7 +110,7 @@ func (in *inventory) checkObject(ctx context.Context, b catalog.Blob) (bool, err
 // earlier prefixes are passed to countNewer.
 func (in *inventory) listUpTo(ctx context.Context, prefix int) error {
 	for ; in.listed <= prefix; in.listed += parallelListings {
-		in.report("comparing the catalog with the bucket: %d %%", in.listed*100/256)
+		in.report("comparing the catalog with the backup location: %d %%", in.listed*100/256)
 		var found [parallelListings]map[string]bucket.Object
 		g, ctx := errgroup.WithContext(ctx)
 		for i := range found {

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/datadir"
 	"symkeep/node/nodetest/machinetest"
@@ -64,7 +65,7 @@ func TestRestore(t *testing.T) {
 			t.Errorf("Restore of another file over an interrupted one = %v, want ErrConflict", err)
 		}
 		wrong := api.RestoreRequest{Source: file, DataDir: dir, Blobs: []string{t.TempDir()}}
-		if _, err := offline.Restore(t.Context(), wrong, nil); !errors.Is(err, catalog.ErrNotFound) || !strings.Contains(err.Error(), wrong.Blobs[0]) {
+		if _, err := offline.Restore(t.Context(), wrong, nil); !errors.Is(err, catalog.ErrNotFound) || !strings.Contains(errmsg.Line(err), wrong.Blobs[0]) {
 			t.Errorf("Restore with a directory without blobs = %v, want ErrNotFound and its name", err)
 		}
 		got, err := offline.Restore(t.Context(), cfg, nil)

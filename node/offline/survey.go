@@ -16,6 +16,8 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/raftstore"
 	"symkeep/raftfsm"
 )
@@ -177,7 +179,7 @@ func (sv *survey) checkEntries(ctx context.Context) error {
 			continue
 		}
 		if _, err := raftfsm.Decode(e.Data); err != nil { // its checksum is right
-			return fmt.Errorf("raft/raft.db: log index %d: %v; run the version that wrote it: %w", i, err, raftfsm.ErrVersion)
+			return errmsg.New(raftfsm.ErrVersion, remedy.Say("run the version that wrote it"), "raft/raft.db: log index %d: %v", i, err)
 		}
 	}
 	if sv.applied() > max(sv.last, sv.snapshotIndex()) {

@@ -17,6 +17,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/backup"
 	"symkeep/raftfsm/sample"
@@ -204,7 +205,7 @@ func TestVerifyDamaged(t *testing.T) {
 	refused := func(in []byte, what string, at int) {
 		t.Helper()
 		_, err := backup.Verify(bytes.NewReader(in), nil)
-		if !errors.Is(err, backup.ErrUnusable) || !strings.Contains(err.Error(), "use") {
+		if !errors.Is(err, backup.ErrUnusable) || !strings.Contains(errmsg.Line(err), "use") {
 			t.Errorf("%s at %d: Verify = %v, want ErrUnusable and what to do", what, at, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/internal/integrity"
 	"symkeep/raftfsm/schema"
@@ -30,7 +31,7 @@ func Unpack(ctx context.Context, r io.Reader, path string) (Info, error) {
 	}
 	err = checkFile(ctx, path, info)
 	if errors.Is(err, schema.ErrDamaged) {
-		return info, fmt.Errorf("backup: the catalog was corrupt when it was saved: %w: %w", err, ErrUnusable)
+		return info, errmsg.Errorf(ErrUnusable, "backup: the catalog was corrupt when it was saved: %w", err)
 	}
 	return info, err
 }

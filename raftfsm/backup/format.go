@@ -9,12 +9,13 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -31,7 +32,7 @@ const (
 
 // ErrUnusable is wrapped by every error about the bytes of a backup file. If another version of symkeep can read the file, the
 // error also wraps raftfsm.ErrVersion.
-var ErrUnusable = errors.New("backup file cannot be used")
+var ErrUnusable = errmsg.New(nil, remedy.Say("use another backup"), "backup file cannot be used")
 
 // An Info is the header of a backup file.
 type Info struct {
@@ -74,13 +75,14 @@ func (i Info) encode() []byte {
 func decodeInfo(b []byte) (Info, error) {
 	u32, u64 := binary.BigEndian.Uint32, binary.BigEndian.Uint64
 	if string(b[:8]) != Magic {
-		return Info{}, fmt.Errorf("this is not a symkeep backup: it begins with %q, expected %q: %w", b[:8], Magic, ErrUnusable)
+		return Info{}, errmsg.Errorf(ErrUnusable, "this is not a symkeep backup: it begins with %q, expected %q", b[:8], Magic)
 	}
 	if v := u32(b[8:]); v != version {
-		return Info{}, fmt.Errorf("the file has format version %d, but this build reads version %d; use the symkeep version that wrote it: %w: %w", v, version, raftfsm.ErrVersion, ErrUnusable)
+		return Info{}, errmsg.New(errors.Join(raftfsm.ErrVersion, ErrUnusable), remedy.Say("use the symkeep version that wrote it"),
+			"the file has format version %d, but this build reads version %d", v, version)
 	}
 	if got, want := sha256.Sum256(b[:infoLen]), b[infoLen:headLen]; !bytes.Equal(got[:], want) {
-		return Info{}, fmt.Errorf("the header has sha256 %x, expected %x: the file is corrupt; use another backup: %w", got, want, ErrUnusable)
+		return Info{}, errmsg.Errorf(ErrUnusable, "the file is corrupt: its header has sha256 %x, expected %x", got, want)
 	}
 	i := Info{
 		Info: raftfsm.Info{Schema: int(u32(b[12:])), Feature: int(u64(b[16:])), AppliedIndex: u64(b[24:]), AppliedTerm: u64(b[32:]),
@@ -90,10 +92,10 @@ func decodeInfo(b []byte) (Info, error) {
 	const most = math.MaxInt64 / 1024
 	switch {
 	case i.Schema != schema.Version || i.Feature < raftfsm.MinFeature || i.Feature > raftfsm.MaxFeature:
-		return i, fmt.Errorf("the file has schema %d and feature level %d, but this build reads schema %d and levels %d to %d; use the symkeep version that wrote it, or a newer one: %w: %w",
-			i.Schema, i.Feature, schema.Version, raftfsm.MinFeature, raftfsm.MaxFeature, raftfsm.ErrVersion, ErrUnusable)
+		return i, errmsg.New(errors.Join(raftfsm.ErrVersion, ErrUnusable), remedy.Say("use the symkeep version that wrote it, or a newer one"),
+			"the file has schema %d and feature level %d, but this build reads schema %d and levels %d to %d", i.Schema, i.Feature, schema.Version, raftfsm.MinFeature, raftfsm.MaxFeature)
 	case i.SnapshotSize < raftfsm.SnapshotHeadLen || i.SnapshotSize > most || i.Blobs < 0 || i.Blobs > most:
-		return i, fmt.Errorf("the catalog size (%d bytes) or blob count (%d) is out of range: %w", i.SnapshotSize, i.Blobs, ErrUnusable)
+		return i, errmsg.Errorf(ErrUnusable, "the catalog size (%d bytes) or blob count (%d) is out of range", i.SnapshotSize, i.Blobs)
 	}
 	return i, nil
 }
@@ -113,8 +115,7 @@ func decodeBlob(row []byte) (Blob, error) {
 		Packed: catalog.Packed{SHA256: catalog.Digest(row[32:64]), Size: int64(u64(row[80:]))}}
 	c := int(row[88])
 	if c < 1 || c > len(schema.Containers) || b.RawSize < 0 || b.Packed.Size < 1 {
-		return b, fmt.Errorf("invalid entry for blob %s (container %d, %d bytes compressed to %d): the file is corrupt; use another backup: %w",
-			b.Digest, c, b.RawSize, b.Packed.Size, ErrUnusable)
+		return b, errmsg.Errorf(ErrUnusable, "the file is corrupt: invalid entry for blob %s (container %d, %d bytes compressed to %d)", b.Digest, c, b.RawSize, b.Packed.Size)
 	}
 	b.Packed.Container = schema.Containers[c-1]
 	return b, nil

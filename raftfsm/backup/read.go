@@ -9,6 +9,8 @@ import (
 	"hash"
 	"io"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm"
 )
 
@@ -28,7 +30,7 @@ func read(r io.Reader, db io.Writer, each func(Blob) error) (Info, error) {
 		err = fmt.Errorf("the catalog belongs to cluster %s at log index %d, but the header says cluster %s at log index %d", info.ClusterID, info.AppliedIndex, b.info.ClusterID, b.info.AppliedIndex)
 	}
 	if err != nil && !errors.Is(err, ErrUnusable) {
-		err = fmt.Errorf("backup: %w: use another backup: %w", err, ErrUnusable)
+		err = errmsg.Errorf(ErrUnusable, "backup: %w", err)
 	}
 	if err == nil {
 		_, err = io.Copy(db, io.LimitReader(&b.catalog, info.Size))
@@ -128,7 +130,8 @@ func (b *reader) errShort() error {
 	if b.info.SnapshotSize > 0 {
 		want = b.info.Size()
 	}
-	return fmt.Errorf("the backup ends after %d bytes, expected %d: the file is truncated; save it again or use another backup: %w", b.read, want, ErrUnusable)
+	return errmsg.New(ErrUnusable, remedy.Say("save it again, or use another backup"),
+		"the backup is truncated: it ends after %d bytes, expected %d", b.read, want)
 }
 
 func (b *reader) blob() (Blob, error) {
@@ -151,11 +154,11 @@ func (b *reader) end() error {
 		return err
 	}
 	if !bytes.Equal(got, want[:]) {
-		return fmt.Errorf("the backup has sha256 %x, expected %x: the file is corrupt; use another backup: %w", got, want, ErrUnusable)
+		return errmsg.Errorf(ErrUnusable, "the backup is corrupt: it has sha256 %x, expected %x", got, want)
 	}
 	switch _, err := b.in.ReadByte(); {
 	case err == nil:
-		return fmt.Errorf("the backup is longer than the expected %d bytes: the file is corrupt; use another backup: %w", b.read, ErrUnusable)
+		return errmsg.Errorf(ErrUnusable, "the backup is corrupt: it is longer than the expected %d bytes", b.read)
 	case err != io.EOF:
 		return err
 	}

@@ -3,11 +3,12 @@ package backup
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 
 	"github.com/klauspost/compress/zstd"
+
+	"symkeep/internal/errmsg"
 )
 
 const (
@@ -36,7 +37,7 @@ type zstdReader struct{ decoder *zstd.Decoder }
 func (z zstdReader) Read(p []byte) (int, error) {
 	n, err := z.decoder.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*fs.PathError)) {
-		err = fmt.Errorf("backup: zstd: %v: the file is truncated or corrupt: %w", err, ErrUnusable)
+		err = errmsg.Errorf(ErrUnusable, "backup: zstd: %v: the file is truncated or corrupt", err)
 	}
 	return n, err
 }

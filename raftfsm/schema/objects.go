@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/raftfsm/internal/table"
 )
 
@@ -54,9 +55,10 @@ func (h *Head) ReplaceBucket(at time.Time) {
 func (h *Head) CheckBucketUnneeded() error {
 	switch b := h.Bucket; {
 	case b.OnlyCopies > 0:
-		return errmsg.Errorf(catalog.ErrConflict, "the bucket has the only copy of %d blobs", b.OnlyCopies)
+		return errmsg.Errorf(catalog.ErrConflict, "the backup location has the only copy of %d blobs", b.OnlyCopies)
 	case b.Blobs > 0 && h.Departed > 0:
-		return errmsg.Errorf(catalog.ErrConflict, "a member was just removed, so the bucket may have the only copy of some blobs; retry in a minute")
+		return errmsg.New(catalog.ErrConflict, remedy.Say("retry in a minute"),
+			"a member was just removed, so the backup location may have the only copy of some blobs")
 	}
 	return nil
 }

@@ -59,13 +59,14 @@ func (views Views) Member(id catalog.NodeID) (catalog.Member, error) {
 type Counts struct {
 	Packages       map[catalog.State]int
 	PendingNotices int
+	Tokens         int
 	Blobs          int // referenced and packed
 }
 
 // Counts returns totals without reading rows.
 func (views Views) Counts() Counts {
 	h := views.head()
-	c := Counts{Packages: maps.Clone(h.States), PendingNotices: h.Pending, Blobs: h.Bucket.ColdBlobs}
+	c := Counts{Packages: maps.Clone(h.States), PendingNotices: h.Pending, Tokens: h.Tokens, Blobs: h.Bucket.ColdBlobs}
 	for _, n := range h.Histogram {
 		c.Blobs += n
 	}

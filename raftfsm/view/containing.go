@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/raftfsm/internal/postings"
 	"symkeep/raftfsm/internal/table"
@@ -36,7 +37,7 @@ func (views Views) MatchFiles(text string) (*FileMatch, error) {
 	m.Digest, _ = catalog.ParseDigest(strings.ToLower(strings.TrimSpace(text))) // a build ID may be just as long
 	for _, key := range slices.Concat(query.Keys, symid.Alternatives(query.Keys)) {
 		if key.Kind == symid.KindSource {
-			return nil, errmsg.Errorf(catalog.ErrInvalid, "%.80q is the key of a source file: use the file's SHA-256 instead", text)
+			return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("use the file's SHA-256 instead"), "%.80q is the key of a source file", text)
 		}
 		m.Keys = append(m.Keys, key.Index())
 	}

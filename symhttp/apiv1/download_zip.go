@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/exported"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/conns"
@@ -76,12 +77,12 @@ func (h zipDownloads) send(rq *symhttp.Request) error {
 		return err
 	}
 	if p.Files > api.MaxZipFiles {
-		return symhttp.Refuse(http.StatusBadRequest, "package %s contains %d files, but zip downloads are limited to %d: use `symkeep fetch --product` instead",
-			id, p.Files, api.MaxZipFiles)
+		return symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("use `symkeep fetch --product` instead"),
+			"package %s contains %d files, but zip downloads are limited to %d", id, p.Files, api.MaxZipFiles)
 	}
 	cost := int64(max(p.Files, minZipCost))
 	if !h.budget.TryAcquire(cost) {
-		return errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other zip downloads: try another node, or try again later")
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("try another node, or try again later"), "this node is busy with other zip downloads")
 	}
 	release := sync.OnceFunc(func() { h.budget.Release(cost) })
 	files, err := h.selectFiles(ctx, p, withSources)
@@ -129,7 +130,8 @@ func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSo
 				continue
 			}
 			if withheld {
-				return nil, errmsg.Errorf(api.ErrRefused, "package %s may contain source code: use a token with source access, or add ?sources=false", p.ID)
+				return nil, errmsg.New(api.ErrRefused, remedy.Say("use a token with source access, or add ?sources=false"),
+					"package %s may contain source code", p.ID)
 			}
 			files = append(files, catalog.File{Path: f.Path, Source: f.Source, Size: f.Size, SHA256: f.SHA256}) // drops keys and findings to save memory
 		}

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -58,9 +59,11 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 	case len(f.Name) > symid.MaxName:
 		return f, symhttp.Refuse(http.StatusBadRequest, "the file name is %d bytes long, but the limit is %d", len(f.Name), symid.MaxName)
 	case f.Size == 0:
-		return f, symhttp.Refuse(http.StatusBadRequest, "the request body is empty: send the contents of a file")
+		return f, symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("send the contents of a file"),
+			"the request body is empty")
 	case f.Size > api.MaxFindFile:
-		return f, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the file is %d bytes, but the server accepts at most %d: use `symkeep %s FILE` to read it on your machine", f.Size, api.MaxFindFile, command)
+		return f, symhttp.RefuseWith(http.StatusRequestEntityTooLarge, remedy.Say("use `symkeep %s FILE` to read it on your machine", command),
+			"the file is %d bytes, but the server accepts at most %d", f.Size, api.MaxFindFile)
 	}
 	return f, nil
 }
@@ -68,7 +71,8 @@ func parseFile(rq *symhttp.Request, command string) (upload.File, error) {
 // reportFile looks up the keys of a file in several calls, each with a part of the keys.
 func (h finder) reportFile(ctx context.Context, name string, s dumps.Subject) (api.FileReport, error) {
 	if n := len(s.Queries); n > MaxFileKeys {
-		return api.FileReport{}, errmsg.Errorf(catalog.ErrInvalid, "%s: the file contains %d keys, but the server looks up at most %d: use `symkeep find FILE` instead", name, n, MaxFileKeys)
+		return api.FileReport{}, errmsg.New(catalog.ErrInvalid, remedy.Say("use `symkeep find FILE` instead"),
+			"%s: the file contains %d keys, but the server looks up at most %d", name, n, MaxFileKeys)
 	}
 	return s.Report(func(part []api.FindQuery) ([]api.FindResponse, error) {
 		for i := range part {

@@ -2,10 +2,11 @@ package apiv1
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -47,10 +48,12 @@ var leaveParam = openapi.InQuery[string]("node", "name of the node that receives
 func (h members) leaveCluster(ctx context.Context, rq *symhttp.Request) (symhttp.Done, error) {
 	name, self := rq.Query(leaveParam.Name), rq.Server.Config().Node
 	if name == "" {
-		return symhttp.Done{}, symhttp.Refuse(http.StatusBadRequest, "no node specified: add ?node=%s to confirm that this node should leave", self)
+		return symhttp.Done{}, symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("add ?node=%s to confirm that this node should leave", self),
+			"no node specified")
 	}
 	if name != self {
-		return symhttp.Done{}, fmt.Errorf("this is node %s, but the request asks node %s to leave: send it to that node instead: %w", self, symhttp.Clip(name), api.ErrWrongServer)
+		return symhttp.Done{}, errmsg.New(api.ErrWrongServer, remedy.Say("send it to that node instead"),
+			"this is node %s, but the request asks node %s to leave", self, symhttp.Clip(name))
 	}
 	return symhttp.Done{}, h.node.LeaveCluster(ctx)
 }
@@ -59,7 +62,8 @@ func (h members) leaveCluster(ctx context.Context, rq *symhttp.Request) (symhttp
 func onMember(f func(context.Context, api.NodeRequest) error) symhttp.Handler {
 	return symhttp.Change(symhttp.WithoutResult(func(ctx context.Context, r api.NodeRequest) error {
 		if r.Node == "" {
-			return symhttp.Refuse(http.StatusBadRequest, "no node specified: pass the ID or name of a cluster member")
+			return symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("pass the ID or name of a cluster member"),
+				"no node specified")
 		}
 		return f(ctx, r)
 	}))

@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -45,7 +46,8 @@ func (p *goProfiles) send(rq *symhttp.Request) (err error) {
 		err = writeCPUProfile(&profile, rq)
 	case "heap", "allocs", "goroutine":
 		if rq.Query("seconds") != "" {
-			return symhttp.Refuse(http.StatusBadRequest, "the seconds parameter only applies to CPU profiles: compare two %s profiles with `go tool pprof -base`", kind)
+			return symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("compare two %s profiles with `go tool pprof -base`", kind),
+				"the seconds parameter only applies to CPU profiles")
 		}
 		p.snapshot.Lock()
 		err = pprof.Lookup(kind).WriteTo(&profile, 0)
@@ -71,7 +73,7 @@ func writeCPUProfile(w io.Writer, rq *symhttp.Request) error {
 		return err
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
-		return errmsg.Errorf(catalog.ErrConflict, "%v: retry in %d seconds", err, maxCPUSeconds)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("retry in %d seconds", maxCPUSeconds), "%v", err)
 	}
 	defer pprof.StopCPUProfile()
 	finished := sleep.For(rq.WaitContext(), time.Duration(seconds)*time.Second)

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/serve/deliver"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
@@ -119,7 +120,8 @@ func uploadTarget(rq *symhttp.Request) (u upload.Blob, err error) {
 		return u, err
 	}
 	if len(rq.Request.Header.Peek("Upload-Packed")) > 0 { // the body would be mistaken for the uncompressed file
-		return u, symhttp.Refuse(http.StatusBadRequest, "blob %s: the Upload-Packed header is not supported: upload the file uncompressed, or in parts with `%s: %s`", u.Digest, api.HeaderUploadPart, upload.MSZIP)
+		return u, symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("upload the file uncompressed, or in parts with `%s: %s`", api.HeaderUploadPart, upload.MSZIP),
+			"blob %s: the Upload-Packed header is not supported", u.Digest)
 	}
 	return u, nil
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/openapi"
 )
@@ -66,7 +67,8 @@ func readReleaseRequest(rq *symhttp.Request) (out api.ReleaseRequest, err error)
 		return out, err
 	}
 	if n := bytes.Count(body, []byte(",")); n > maxReleaseValues {
-		return out, symhttp.Refuse(http.StatusRequestEntityTooLarge, "the request contains %d values, but the limit is %d: check fewer files at once", n, maxReleaseValues)
+		return out, symhttp.RefuseWith(http.StatusRequestEntityTooLarge, remedy.Say("check fewer files at once"),
+			"the request contains %d values, but the limit is %d", n, maxReleaseValues)
 	}
 	if err := json.Unmarshal(body, &out); err != nil {
 		return out, symhttp.Refuse(http.StatusBadRequest, "body is not the expected JSON object: %v", err)

@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
 	"symkeep/symhttp/internal/admitted"
@@ -35,7 +36,7 @@ const (
 	bytesPerFrame = 128 // of stack memory, as an estimate
 )
 
-var errBusy = errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other crashes: try another node, or try again later")
+var errBusy = errmsg.New(catalog.ErrUnavailable, remedy.Say("try another node, or try again later"), "this node is busy with other crashes")
 
 // maxCrashElements bounds the elements of all arrays in a crash before it is decoded, because two bytes of JSON may need a hundred
 // bytes of memory.
@@ -122,7 +123,7 @@ func decodeCrash(body []byte) (*api.Crash, error) {
 	}
 	var crash api.Crash
 	if err := json.Unmarshal(body, &crash); err != nil {
-		return nil, symhttp.Refuse(http.StatusBadRequest, "body is not the expected JSON object: %.200s; %s", err.Error(), fileAdvice)
+		return nil, symhttp.RefuseWith(http.StatusBadRequest, remedy.Say(fileAdvice), "body is not the expected JSON object: %.200s", err.Error())
 	}
 	return &crash, nil
 }
@@ -171,7 +172,8 @@ func earlyCrashFile(rq *symhttp.Request) (answered bool, err error) {
 
 func parseCrashFile(rq *symhttp.Request) (api.CrashFile, error) {
 	if len(rq.Request.Header.MultipartFormBoundary()) > 0 {
-		return api.CrashFile{}, symhttp.Refuse(http.StatusBadRequest, "the request body must be the file itself, not a form: use `curl --data-binary @FILE` instead of -F")
+		return api.CrashFile{}, symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("use `curl --data-binary @FILE` instead of -F"),
+			"the request body must be the file itself, not a form")
 	}
 	file, err := parseFile(rq, "symbolicate")
 	if err != nil {

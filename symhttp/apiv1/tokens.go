@@ -6,6 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )
@@ -40,7 +41,8 @@ func Tokens(node TokenRegistry) symhttp.Group {
 	)
 }
 
-var errPlainExchange = errmsg.Errorf(api.ErrRefused, "the ID token was sent over plain HTTP, where others can read it: use https://; if a reverse proxy terminates TLS, pass its address to --trust-proxy on the nodes")
+var errPlainExchange = errmsg.New(api.ErrRefused, remedy.Say("use https://, and pass the address of any proxy that terminates TLS to --trust-proxy on the nodes"),
+	"the ID token was sent over plain HTTP, where others can read it")
 
 // exchangeToken handles the login of a CI job. If too many logins from an address were refused, it delays the answer.
 func exchangeToken(node TokenRegistry) symhttp.Handler {

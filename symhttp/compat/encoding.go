@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 )
 
@@ -31,7 +32,8 @@ func decode(encoding string, body io.Reader, limits container.Limits) (_ io.Read
 	case "deflate":
 		d.content, err = inflate(d.packed)
 	default:
-		return nil, symhttp.Refuse(http.StatusUnsupportedMediaType, "unsupported Content-Encoding %q: use deflate, gzip or no encoding", symhttp.Clip(encoding))
+		return nil, symhttp.RefuseWith(http.StatusUnsupportedMediaType, remedy.Say("use deflate, gzip or no encoding"),
+			"unsupported Content-Encoding %q", symhttp.Clip(encoding))
 	}
 	if err != nil {
 		return nil, d.explain(err)
@@ -61,8 +63,8 @@ type decoder struct {
 func (d *decoder) Read(p []byte) (int, error) {
 	n, err := d.content.Read(p)
 	if d.read += int64(n); d.read > max(d.limits.RatioFrom, d.limits.Ratio*d.body.read) {
-		return 0, symhttp.Refuse(http.StatusRequestEntityTooLarge,
-			"the request body exceeds the maximum compression ratio of %d to 1: send it without Content-Encoding", d.limits.Ratio)
+		return 0, symhttp.RefuseWith(http.StatusRequestEntityTooLarge, remedy.Say("send it without Content-Encoding"),
+			"the request body exceeds the maximum compression ratio of %d to 1", d.limits.Ratio)
 	}
 	if errors.Is(err, io.EOF) {
 		if _, err = d.packed.Peek(1); err == nil {

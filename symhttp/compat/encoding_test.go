@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 )
 
@@ -51,7 +52,7 @@ func TestDecode(t *testing.T) {
 		{"deflate", z + z, "data after the end"},
 		{"deflate", packed(zlib.NewWriter, text+"a"), "ratio of 10 to 1"},
 	} {
-		if _, err := decodeAll(tt.encoding, strings.NewReader(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
+		if _, err := decodeAll(tt.encoding, strings.NewReader(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("decode(%s, %q) = %v, want ErrInvalid with %q", tt.encoding, tt.body, err, tt.want)
 		}
 	}

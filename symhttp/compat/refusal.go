@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"net/http"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -9,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp/gate"
 )
 
@@ -24,9 +24,9 @@ func Secret(req *fasthttp.Request, key []byte) string {
 // Explain returns an error as one line for the user of an uploader. tokenAdvice says how this uploader gets a token, and replaces
 // the advice for the commands of symkeep.
 func Explain(e *api.Error, tokenAdvice string) string {
-	text := e.Message
-	if reason, _, found := strings.Cut(text, ": set SYMKEEP_TOKEN"); found && e.Status == http.StatusUnauthorized {
-		text = reason + ": " + tokenAdvice
+	advice := e.Remedy
+	if advice.ID == remedy.SendToken || advice.ID == remedy.SetToken {
+		advice = remedy.Say("%s", tokenAdvice)
 	}
-	return render.CleanLine(text)
+	return render.CleanLine(advice.After(e.Text))
 }

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 )
 
@@ -33,7 +34,7 @@ func AwaitVerdict(rq *symhttp.Request, node Node, id catalog.PackageID) (Verdict
 	case err != nil:
 		return Verdict{}, err
 	case st.State == catalog.StateOpen, st.State == catalog.StateCommitted, st.State == catalog.StateGood && !st.Visible:
-		return Verdict{}, errmsg.Errorf(catalog.ErrUnavailable, "package %s: no verdict yet: see `symkeep package show %s`", id, id)
+		return Verdict{}, errmsg.New(catalog.ErrUnavailable, remedy.Say("see `symkeep package show %s`", id), "package %s has no verdict yet", id)
 	}
 	ctx, cancel := rq.Call()
 	defer cancel()

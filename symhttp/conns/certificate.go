@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -153,11 +154,11 @@ func (f *CertificateFiles) parse(read [2][]byte) (*tls.Certificate, error) {
 	text, hint := strings.TrimPrefix(err.Error(), "tls: "), ""
 	switch {
 	case strings.Contains(text, "does not match"):
-		hint = "; the server certificate must come first in the file"
+		hint = "the server certificate must come first in the file"
 	case !isPEM(read[0]):
-		hint = "; for a PFX file, omit --tls-key and use --tls-password-file"
+		hint = "for a PFX file, omit --tls-key and use --tls-password-file"
 	case bytes.Contains(read[1], []byte("ENCRYPTED")):
-		hint = "; the key is encrypted, so remove its passphrase with `openssl pkey`"
+		hint = "the key is encrypted, so remove its passphrase with `openssl pkey`"
 	}
-	return nil, fmt.Errorf("tls-cert %s, tls-key %s: %s%s", f.cert, f.key, text, hint)
+	return nil, errmsg.New(nil, remedy.Say("%s", hint), "tls-cert %s, tls-key %s: %s", f.cert, f.key, text)
 }

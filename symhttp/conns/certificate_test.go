@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth/nodeauthtest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/symhttp/conns"
 )
@@ -89,7 +90,7 @@ func TestCertificateForms(t *testing.T) {
 		switch {
 		case tt.want == "" && err != nil:
 			t.Errorf("%s: %v", tt.name, err)
-		case tt.want != "" && (!errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), files[1])):
+		case tt.want != "" && (!errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) || !strings.Contains(errmsg.Line(err), files[1])):
 			t.Errorf("%s: %v, want %q and the file", tt.name, err, tt.want)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/textfile"
 )
@@ -60,7 +62,7 @@ func parsePFX(data []byte, password string) (*tls.Certificate, error) {
 	key, first, others, err := pkcs12.DecodeChain(data, password)
 	switch {
 	case errors.Is(err, pkcs12.ErrIncorrectPassword):
-		return nil, errors.New("the password is wrong or missing: save it in a file, and pass that file with --tls-password-file")
+		return nil, errmsg.New(nil, remedy.Say("save it in a file, and pass that file with --tls-password-file"), "the password is wrong or missing")
 	case err != nil && isPEM(data):
 		return nil, errors.New("this is a PEM file, so --tls-key is required")
 	case err != nil:
@@ -70,7 +72,7 @@ func parsePFX(data []byte, password string) (*tls.Certificate, error) {
 	rest := append(others, first)
 	next := slices.IndexFunc(rest, func(c *x509.Certificate) bool { return matchesKey(c, key) })
 	if next < 0 {
-		return nil, errors.New("none of the certificates in the file matches its private key: export the file again")
+		return nil, errmsg.New(nil, remedy.Say("export the file again"), "none of the certificates in the file matches its private key")
 	}
 	chain := &tls.Certificate{PrivateKey: key, Leaf: rest[next]}
 	for len(rest) > 0 {

@@ -13,6 +13,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/symhttp/conns"
 )
 
@@ -54,7 +55,7 @@ func TestPFX(t *testing.T) {
 		}
 		f, err := conns.OpenPFX(file, password, slog.New(slog.DiscardHandler))
 		if tt.want != "" || err != nil {
-			if tt.want == "" || !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
+			if tt.want == "" || !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) {
 				t.Errorf("%s: OpenPFX = %v, want %q", tt.name, err, tt.want)
 			}
 		} else if c, _ := f.Certificate(nil); c.Leaf.Subject.CommonName != "symbols" || len(c.Certificate) != 2 || string(c.Certificate[0]) != string(c.Leaf.Raw) {

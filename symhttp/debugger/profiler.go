@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 	"symkeep/symhttp/profiler"
@@ -31,7 +32,8 @@ func (d *Handler) answerProfiler(rc *fasthttp.RequestCtx, path, secret string) {
 	case err != nil:
 	case !rc.IsPost():
 		rc.Response.Header.Set("Allow", http.MethodPost)
-		err = symhttp.Refuse(http.StatusMethodNotAllowed, "method %s is not allowed for %s: use POST", symhttp.MethodLabel(rc), symhttp.Clip(path))
+		err = symhttp.RefuseWith(http.StatusMethodNotAllowed, remedy.Say("use POST"),
+			"method %s is not allowed for %s", symhttp.MethodLabel(rc), symhttp.Clip(path))
 	case isSourceQuery(path):
 		err = d.answerSourceQuery(&symhttp.Request{RequestCtx: rc, Server: d.server})
 	default:

@@ -10,16 +10,19 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 )
 
 // Debuggers that cannot send a header or a password send their secret in the path, as in /t/skd_.../app.pdb/ID/app.pdb.
 var secretPath = []byte("t/sk")
 
 // ErrSecretInPath refuses a request for the API that has a secret in its path, because paths appear in logs.
-var ErrSecretInPath = unauthorized("only debuggers may send a token in the path: set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN")
+var ErrSecretInPath = unauthorized(remedy.Say("set SYMKEEP_TOKEN, or send the header Authorization: Bearer TOKEN"),
+	"only debuggers may send a token in the path")
 
 // ErrDebuggerToken explains a refusal of AuthorizeDebugger to clients that show the text of an error.
-var ErrDebuggerToken = unauthorized("no valid token: prefix the path with /t/TOKEN using a debugger token, or send the header Authorization: Bearer TOKEN")
+var ErrDebuggerToken = unauthorized(remedy.Say("prefix the path with /t/TOKEN using a debugger token, or send the header Authorization: Bearer TOKEN"),
+	"no valid token")
 
 type (
 	cutKey   struct{} // user value of a request whose path had a secret

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Catalog provides the tokens of the cluster, and the settings that say which requests need one.
@@ -29,6 +30,8 @@ type Catalog interface {
 	Token(hash catalog.Digest) (catalog.Token, error)
 	// Product returns the product of a package.
 	Product(ctx context.Context, id catalog.PackageID) (string, error)
+	// HasNoLogins reports whether the cluster has neither tokens nor trust rules.
+	HasNoLogins() bool
 	// Version changes whenever the catalog changes.
 	Version() uint64
 }
@@ -126,8 +129,12 @@ func AuthorizeProduct(ctx context.Context, product string) error {
 	return nil
 }
 
-var errNoToken = unauthorized("this request needs a token: set SYMKEEP_TOKEN, or include the token in the server URL, as in https://_:TOKEN@symbols; " +
-	"to create the first one, run `symkeep token create --data-dir DIR --role operator admin` on a node")
+var errNoToken = unauthorized(remedy.SendToken.With(), "this request needs a token")
+
+// errNoTokenYet is errNoToken in a cluster in which nobody can have one.
+var errNoTokenYet = unauthorized(
+	remedy.Say("create the first one on a node with `symkeep token create --data-dir DIR --role operator admin`, then %s", remedy.SetToken.With("it")),
+	"this request needs a token, but the cluster has none yet")
 
 // allow checks the role of a token. If t is nil, it checks whether the request needs a token.
 func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Role) error {
@@ -137,6 +144,8 @@ func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Rol
 		switch {
 		case err != nil:
 			return err
+		case a.API && g.catalog.HasNoLogins():
+			return errNoTokenYet
 		case a.API:
 			return errNoToken
 		}
@@ -182,14 +191,15 @@ func (g *Gate) login(rc *fasthttp.RequestCtx, secret string, failed func(from ne
 	from, private := g.proxies.Client(rc)
 	if strings.HasPrefix(secret, string(access.API)) && !private {
 		if strings.EqualFold(forwardedProto(rc), "https") {
-			return nil, unauthorized("the proxy at %s terminates TLS, but is not trusted: pass its address to --trust-proxy on the nodes; "+
-				"the token was sent over plain HTTP from there, so replace it if others can read that network", from)
+			return nil, unauthorized(remedy.Say("pass its address to --trust-proxy on the nodes, and replace the token if others can read that network"),
+				"the proxy at %s terminates TLS, but is not trusted, and has sent the token over plain HTTP", from)
 		}
-		return nil, unauthorized("the token was sent over plain HTTP, where others can read it: replace the token and use https://; if a proxy terminates TLS, pass its address to --trust-proxy on the nodes")
+		return nil, unauthorized(remedy.Say("replace the token and use https://, passing the address of any proxy that terminates TLS to --trust-proxy on the nodes"),
+			"the token was sent over plain HTTP, where others can read it")
 	}
 	t, err := g.token(secret)
 	if t != nil && t.Expired(time.Now()) {
-		return t, unauthorized("token %s (%s) expired at %s: set SYMKEEP_TOKEN to a new token", t.ID(), t.Label, t.Expires.UTC().Format(time.RFC3339))
+		return t, unauthorized(remedy.SetToken.With("a new token"), "token %s (%s) expired at %s", t.ID(), t.Label, t.Expires.UTC().Format(time.RFC3339))
 	}
 	if errors.Is(err, api.ErrRefused) {
 		failed(from, secret)
@@ -208,7 +218,7 @@ func (g *Gate) token(secret string) (*catalog.Token, error) {
 		return t, nil
 	}
 	if _, err := access.ParseSecret(secret); err != nil {
-		return nil, unauthorized("the token is mistyped or incomplete: set SYMKEEP_TOKEN to the complete token")
+		return nil, unauthorized(remedy.SetToken.With("the complete token"), "the token is mistyped or incomplete")
 	}
 	row, err := g.catalog.Token(hash)
 	switch {
@@ -243,7 +253,9 @@ func (e *LoginError) Error() string { return e.err.Error() }
 func (e *LoginError) Unwrap() error { return e.err }
 
 // unauthorized refuses a request without a valid token.
-func unauthorized(format string, args ...any) error { return &LoginError{forbidden(format, args...)} }
+func unauthorized(r remedy.Remedy, format string, args ...any) error {
+	return &LoginError{errmsg.New(api.ErrRefused, r, format, args...)}
+}
 
 // forbidden refuses a request whose token does not have the necessary role or product.
 func forbidden(format string, args ...any) error {

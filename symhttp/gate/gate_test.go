@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp/conns"
 )
 
@@ -37,6 +38,7 @@ type world struct {
 	tokenErr  error
 	tokens    map[catalog.Digest]catalog.Token
 	version   uint64
+	noLogins  bool
 	localOnly bool
 }
 
@@ -51,6 +53,7 @@ func newWorld(t *testing.T, settings catalog.Access) *world {
 	hosts := Hosts{
 		Names:         []string{"symbols.example.org", "*.corp.example"},
 		InCertificate: func(name string) bool { return name == "certified.example" },
+		AdmitOthers:   func() remedy.Remedy { return remedy.Say("restart the node with --secure") },
 		LocalOnly:     func() bool { return w.localOnly },
 	}
 	w.Gate = New(w, w, proxies, hosts, 0)
@@ -58,6 +61,7 @@ func newWorld(t *testing.T, settings catalog.Access) *world {
 }
 
 func (w *world) Access() (catalog.Access, error) { return w.settings, w.accessErr }
+func (w *world) HasNoLogins() bool               { return w.noLogins }
 func (w *world) Version() uint64                 { return w.version }
 func (w *world) SessionCookie() string           { return "session" }
 

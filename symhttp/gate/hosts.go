@@ -10,6 +10,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp/conns"
 )
 
@@ -22,6 +25,8 @@ type Hosts struct {
 	InCertificate func(name string) bool
 	// LocalOnly reports whether requests from other machines need a token, even if the API of the cluster is open. It may be nil.
 	LocalOnly func() bool
+	// AdmitOthers returns the next step towards a cluster that other machines can use. LocalOnly requires it.
+	AdmitOthers func() remedy.Remedy
 }
 
 // CheckHostName returns an error unless name can be an element of Hosts.Names.
@@ -68,6 +73,6 @@ func (g *Gate) checkHost(rc *fasthttp.RequestCtx) error {
 		bytes.HasPrefix(origin, []byte("https://")) && !encrypted(rc): // the browser has checked the certificate of a proxy
 		return nil
 	}
-	return forbidden("this node does not accept anonymous changes from a browser through the unknown host name %.255q: "+
-		"if this is your host name, start the nodes with --host-name %.255s; otherwise log in with a token, or use the node's IP address", host, host)
+	return errmsg.New(api.ErrRefused, remedy.Say("use a token or the node's IP address, or start the nodes with --host-name %.255s if that name is yours", host),
+		"this node does not accept changes without a token from a browser through the unknown host name %.255q", host)
 }

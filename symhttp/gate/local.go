@@ -10,17 +10,20 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp/conns"
 )
 
 // errNotLocal refuses a request without a token that the settings of the cluster would allow.
-var errNotLocal = forbidden("this node accepts requests without a token only from its own machine, and not through a proxy: " +
-	"restart a single node with --secure; in a larger cluster, run `symkeep cluster secure` on a member, create tokens, " +
-	"and run `symkeep cluster access --api token`")
+func (g *Gate) errNotLocal() error {
+	return errmsg.New(api.ErrRefused, g.hosts.AdmitOthers(), "this node accepts requests without a token only from its own machine, and not through a proxy")
+}
 
 // errOtherAccount is errNotLocal for a user of this machine. A token needs no restart, and may be sent to localhost without HTTPS.
-var errOtherAccount = forbidden("this node trusts only the account that runs it: run `sudo symkeep token create --data-dir DIR --role operator NAME` " +
-	"with its data directory, then log in with that token or put it in SYMKEEP_TOKEN")
+var errOtherAccount = errmsg.New(api.ErrRefused,
+	remedy.Say("run `sudo symkeep token create --data-dir DIR --role operator NAME` with its data directory, then log in with that token or put it in SYMKEEP_TOKEN"),
+	"this node trusts only the account that runs it")
 
 // checkOutsider returns an error if the node trusts only its own account, and a request may come from someone else.
 func (g *Gate) checkOutsider(rc *fasthttp.RequestCtx) error {
@@ -31,13 +34,13 @@ func (g *Gate) checkOutsider(rc *fasthttp.RequestCtx) error {
 		return nil
 	}
 	if !g.looksLocal(rc) {
-		return errNotLocal
+		return g.errNotLocal()
 	}
 	switch conns.OwnerOf(rc.Conn()) {
 	case conns.OtherAccount:
 		return errOtherAccount
 	case conns.Forwarder:
-		return errNotLocal
+		return g.errNotLocal()
 	}
 	return nil
 }

@@ -1,13 +1,16 @@
 package gate
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestLocalOnly(t *testing.T) {
@@ -99,4 +102,21 @@ func TestCheckHostName(t *testing.T) {
 			t.Errorf("CheckHostName(%q) = %v, want it valid: %t", name, err, isValid)
 		}
 	}
+}
+
+func TestRemedyOfAnonymousRequest(t *testing.T) {
+	w := newWorld(t, catalog.Access{})
+	wantRemedy := func(want string) {
+		t.Helper()
+		err := w.Authorize(post(remote), catalog.RoleReader, HeaderSecret)
+		if got := errmsg.RemedyOf(err).Text; !errors.Is(err, api.ErrRefused) || !strings.HasPrefix(got, want) {
+			t.Errorf("error = %v with the remedy %q, want a refusal with %q", err, got, want)
+		}
+	}
+	w.localOnly = true
+	wantRemedy("restart the node with --secure")
+	w.settings.API = true
+	wantRemedy("set SYMKEEP_TOKEN")
+	w.noLogins = true
+	wantRemedy("create the first one")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/render/remedy"
 )
 
 // An unknownTokenError refuses a well-formed secret that belongs to no token. Its fields are for the audit log, not for the client.
@@ -26,7 +27,7 @@ func unknownToken(hash catalog.Digest, notFound error) error {
 	if revoked, ok := errors.AsType[*catalog.RevokedError](notFound); ok {
 		e.label, cause = revoked.Label, "was revoked"
 	}
-	e.error = unauthorized("the token %s: set SYMKEEP_TOKEN to a valid token", cause)
+	e.error = unauthorized(remedy.SetToken.With("a valid token"), "the token %s", cause)
 	return e
 }
 

@@ -3,9 +3,11 @@ package gate
 import (
 	"github.com/valyala/fasthttp"
 
+	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // AuthorizeScope rejects an authorized request if its token is scoped, and does not have the role that a route requires of scoped tokens.
@@ -14,5 +16,5 @@ func AuthorizeScope(rc *fasthttp.RequestCtx, need catalog.Role) error {
 	if t.Role.Includes(need) || !t.Scope().Limited() {
 		return nil
 	}
-	return forbidden("token %s (%s) is a scoped token: this request requires %s", t.ID(), t.Label, render.AdviceUnscopedToken.Text())
+	return errmsg.New(api.ErrRefused, remedy.UseUnscopedToken.With(), "token %s (%s) is a scoped token, which this request does not accept", t.ID(), t.Label)
 }

@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Sessions checks the cookies of the web interface.
@@ -20,8 +21,8 @@ type Sessions interface {
 }
 
 var (
-	errSessionEnded   = unauthorized("the login has ended: log in again")
-	errSessionInClear = unauthorized("the login cookie was sent over plain HTTP, where others can read it: use https://")
+	errSessionEnded   = unauthorized(remedy.Say("log in again"), "the login has ended")
+	errSessionInClear = unauthorized(remedy.Say("use https://"), "the login cookie was sent over plain HTTP, where others can read it")
 )
 
 type sessionKey struct{} // user value of a request with a login cookie: the session's ID, or the zero digest if it is not valid

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"symkeep/internal/auth/access"
+	"symkeep/internal/errmsg"
 )
 
 // TestUntrustedProxy expects that the error first names the proxy and the flag, because a new token would be rejected too.
@@ -19,7 +20,7 @@ func TestUntrustedProxy(t *testing.T) {
 	if err == nil {
 		t.Fatal("the token was accepted")
 	}
-	first, _, _ := strings.Cut(err.Error(), "replace")
+	first, _, _ := strings.Cut(errmsg.Line(err), "replace")
 	if !strings.Contains(first, "192.0.2.7") || !strings.Contains(first, "--trust-proxy") {
 		t.Errorf("error = %v, want the proxy's address and --trust-proxy first", err)
 	}

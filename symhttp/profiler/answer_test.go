@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/fulltest"
 )
 
@@ -132,7 +133,7 @@ func TestMalformedRequests(t *testing.T) {
 		`{"jobs": [` + strings.Repeat(modules+"[]},", maxJobs) + `{}]}`:                                      "more than 1000 jobs",
 		`{"memoryMap": [` + strings.Join(names, ",") + `], "stacks": [[` + strings.Join(frames, ",") + `]]}`: "more than 1000 modules",
 	} {
-		if _, err := parseRequest([]byte(body)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseRequest([]byte(body)); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("parseRequest(%.80s) error = %v, want one with %q", body, err, want)
 		}
 	}

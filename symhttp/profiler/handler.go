@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
@@ -27,7 +28,7 @@ const (
 	waitTime = 5 * time.Minute // for the indexes of one request; they are still built after that
 )
 
-var errBusy = errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other symbolication requests: try again later")
+var errBusy = errmsg.New(catalog.ErrUnavailable, remedy.Say("try again later"), "this node is busy with other symbolication requests")
 
 // A Module has the symbols of a program or library. It is not safe for concurrent use. node/internal/crash/symbolicate describes the methods.
 type Module interface {

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/addrmap"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
 )
@@ -47,7 +48,7 @@ func (h *Handler) source(ctx context.Context, rq *symhttp.Request, t *admission.
 	case errors.Is(err, catalog.ErrUnavailable):
 		return err
 	case err != nil:
-		rq.Reply(sourceFailure{err.Error()})
+		rq.Reply(sourceFailure{errmsg.Line(err)})
 	default:
 		rq.Reply(sourceAnswer{File: r.File, Source: string(text)})
 	}

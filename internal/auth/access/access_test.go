@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestSecrets(t *testing.T) {
@@ -35,10 +36,10 @@ func TestSecrets(t *testing.T) {
 		{"skd_" + s[4:], "checksum"},
 	} {
 		_, err := access.ParseSecret(tt.text)
-		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
+		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("ParseSecret(%q) = %v, want an ErrInvalid with %q", tt.text, err, tt.want)
 		}
-		if len(tt.text) > 10 && strings.Contains(err.Error(), tt.text[4:]) {
+		if len(tt.text) > 10 && strings.Contains(errmsg.Line(err), tt.text[4:]) {
 			t.Errorf("error quotes the secret: %v", err)
 		}
 	}

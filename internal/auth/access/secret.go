@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Kind is the prefix of a secret. It tells people and secret scanners what the text is.
@@ -88,9 +89,10 @@ func ParseSecret(s string) (Kind, error) {
 	case k != API && k != Debugger:
 		return "", errmsg.Errorf(catalog.ErrInvalid, "token: must start with %s or %s", API, Debugger)
 	case len(s) != length:
-		return "", errmsg.Errorf(catalog.ErrInvalid, "token: found %d characters, expected %d; make sure that you copied the whole token", len(s), length)
+		return "", errmsg.New(catalog.ErrInvalid, remedy.Say("make sure that you copied the whole token"),
+			"the token has %d characters, expected %d", len(s), length)
 	case strings.Trim(s[4:], digits) != "" || !hasChecksum(s):
-		return "", errmsg.Errorf(catalog.ErrInvalid, "token: checksum mismatch; check it for typos")
+		return "", errmsg.New(catalog.ErrInvalid, remedy.Say("check it for typos"), "the token has a wrong checksum")
 	}
 	return k, nil
 }

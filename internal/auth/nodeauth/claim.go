@@ -7,10 +7,12 @@ import (
 	"net"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // ErrOtherCluster is wrapped by the error about a connection from a member of another cluster.
-var ErrOtherCluster = errors.New("check the --join addresses, and run `symkeep cluster check`")
+var ErrOtherCluster = errmsg.New(nil, remedy.Say("check the --join addresses, and run `symkeep cluster check`"), "the node belongs to another cluster")
 
 // ClaimedCluster returns the cluster that the certificate at the other end of conn names, or "" if there is none. It works without that
 // cluster's key, so the result is not authenticated and must never grant access. The caller closes conn.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // handshakeTimeout bounds what the other end of a new connection may take to authenticate.
@@ -22,14 +24,14 @@ const tlsRecord = 0x16
 // protocol keeps other TLS servers of a node, which show the same certificate, from being taken for this one.
 const protocol = "symkeep-peer"
 
-// remedy is what an operator does about a node with a missing or wrong key.
-const remedy = "copy security/cluster.key from a member's data directory (pass it to a new node with --cluster-key-file, or put it in an existing member's data directory)"
+// copyKey is what an operator does about a node with a missing or wrong key.
+const copyKey = "copy security/cluster.key from a member's data directory (pass it to a new node with --cluster-key-file, or put it in an existing member's data directory)"
 
 // ErrKey is wrapped by errors about connections between nodes that do not have the same cluster key.
 var ErrKey = errors.New("cluster key")
 
 // ErrPlain is the ErrKey of a connection without a key to a node that demands one.
-var ErrPlain = fmt.Errorf("this cluster requires nodes to authenticate; if the connecting node belongs to it, %s: %w", remedy, ErrKey)
+var ErrPlain = errmsg.New(ErrKey, remedy.Say("if the connecting node belongs to it, %s", copyKey), "this cluster requires nodes to authenticate")
 
 // Dial returns conn, just connected to a node, as a connection that is authenticated if this node uses a key. The
 // other end must be the node named, unless that is empty. On an error conn is closed.
@@ -71,7 +73,7 @@ func (k *Keys) verifyMember(cs tls.ConnectionState, m *material, want catalog.No
 	cluster, node, _, err := identify(cs, m.authorities)
 	switch ours := k.cluster(); {
 	case errors.Is(err, errOtherKey):
-		return fmt.Errorf("node at %s has a different cluster key; if this node's key is the wrong one, %s: %w", addr, remedy, ErrKey)
+		return errmsg.New(ErrKey, remedy.Say("if this node's key is the wrong one, %s", copyKey), "node at %s has a different cluster key", addr)
 	case err != nil:
 		return fmt.Errorf("node at %s: %w", addr, err)
 	case cluster != "" && ours != "" && cluster != ours:
@@ -89,7 +91,8 @@ func explainDial(addr net.Addr, refused, err error) error {
 	case refused != nil:
 		return refused
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.As(err, &record):
-		return fmt.Errorf("node at %s aborted the handshake: it has no cluster key (`symkeep cluster secure` adds one to a running cluster), or is shutting down: %w", addr, ErrKey)
+		return errmsg.New(ErrKey, remedy.Say("if it has no key, run `symkeep cluster secure` in its cluster"),
+			"node at %s aborted the handshake, because it has no cluster key or is shutting down", addr)
 	}
 	return fmt.Errorf("node at %s: %w", addr, err)
 }
@@ -120,7 +123,7 @@ func (k *Keys) Accept(ctx context.Context, conn net.Conn) (out net.Conn, who Cal
 	m := k.current.Load()
 	if first[0] == tlsRecord && len(m.authorities) == 0 {
 		conn.Close()
-		return nil, who, done, fmt.Errorf("node at %s has a cluster key, but this node has none: %w", conn.RemoteAddr(), ErrKey)
+		return nil, who, done, errmsg.Errorf(ErrKey, "node at %s has a cluster key, but this node has none", conn.RemoteAddr())
 	}
 	if first[0] != tlsRecord {
 		conn.SetDeadline(time.Time{})
@@ -164,7 +167,7 @@ func (k *Keys) handshake(ctx context.Context, conn *begun, m *material) (net.Con
 	t := tls.Server(conn, outer)
 	if err := t.HandshakeContext(ctx); err != nil {
 		if ours := k.cluster(); ours != "" && who.Named != "" && who.Named != string(ours) {
-			return nil, who, fmt.Errorf("node at %s rejected this node: it belongs to cluster %.36q, but this node belongs to %s: %w", conn.RemoteAddr(), who.Named, ours, ErrOtherCluster)
+			return nil, who, errmsg.Errorf(ErrOtherCluster, "node at %s rejected this node: it belongs to cluster %.36q, but this node belongs to %s", conn.RemoteAddr(), who.Named, ours)
 		}
 		return nil, who, explainAccept(conn.RemoteAddr(), refused, err)
 	}
@@ -179,9 +182,10 @@ func explainAccept(addr net.Addr, refused, err error) error {
 	var alert *net.OpError
 	switch {
 	case errors.Is(refused, errOtherKey):
-		return fmt.Errorf("node at %s has a different cluster key; if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
+		return errmsg.New(ErrKey, remedy.Say("if it belongs to this cluster, %s", copyKey), "node at %s has a different cluster key", addr)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("node at %s rejected this node's certificate: it has a different cluster key, or expects another node at this address; if it belongs to this cluster, %s: %w", addr, remedy, ErrKey)
+		return errmsg.New(ErrKey, remedy.Say("if it belongs to this cluster, %s", copyKey),
+			"node at %s rejected this node's certificate: it has a different cluster key, or expects another node at this address", addr)
 	}
 	return fmt.Errorf("node at %s: %w", addr, err)
 }

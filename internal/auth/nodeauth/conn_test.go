@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 const (
@@ -122,7 +123,7 @@ func TestMeeting(t *testing.T) {
 				err  error
 				want string
 			}{{"Dial", m.dialed, tt.dialSays}, {"Accept", m.accepted, tt.acceptOf}} {
-				if e.want != "" && (e.err == nil || !strings.Contains(e.err.Error(), e.want)) {
+				if e.want != "" && (e.err == nil || !strings.Contains(errmsg.Line(e.err), e.want)) {
 					t.Errorf("%s: %s error = %v, want %q in it", tt.name, e.end, e.err, e.want)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -27,7 +28,9 @@ var Plain Key
 const keyPrefix = "skc_"
 
 // ErrBadKey is wrapped by errors about text that holds no cluster key. It wraps catalog.ErrInvalid.
-var ErrBadKey = errmsg.Errorf(catalog.ErrInvalid, "use a copy of security/cluster.key from a member's data directory, or generate a key for a new cluster with `openssl rand -hex 32`")
+var ErrBadKey = errmsg.New(catalog.ErrInvalid,
+	remedy.Say("use a copy of security/cluster.key from a member's data directory, or generate a key for a new cluster with `openssl rand -hex 32`"),
+	"invalid cluster key")
 
 // NewKey returns a random key.
 func NewKey() Key {
@@ -64,15 +67,15 @@ func parseKey(s string) (Key, error) {
 	}
 	digits, ok := strings.CutPrefix(s, keyPrefix)
 	if !ok {
-		return Plain, fmt.Errorf("cluster key: does not begin with %s: %w", keyPrefix, ErrBadKey)
+		return Plain, errmsg.Errorf(ErrBadKey, "cluster key: does not begin with %s", keyPrefix)
 	}
 	b, err := hex.DecodeString(digits)
 	if err != nil || len(b) != len(Key{})+4 {
-		return Plain, fmt.Errorf("cluster key: %d characters after %s, expected 72 hex digits: %w", len(digits), keyPrefix, ErrBadKey)
+		return Plain, errmsg.Errorf(ErrBadKey, "cluster key: %d characters after %s, expected 72 hex digits", len(digits), keyPrefix)
 	}
 	k := Key(b[:len(Key{})])
 	if k == Plain || k.text() != s {
-		return Plain, fmt.Errorf("cluster key: checksum mismatch, probably from a typo: %w", ErrBadKey)
+		return Plain, errmsg.Errorf(ErrBadKey, "cluster key: checksum mismatch, probably from a typo")
 	}
 	return k, nil
 }
@@ -122,7 +125,7 @@ func ReadRing(r io.Reader) (Ring, error) {
 		return Ring{}, err
 	}
 	if len(b) > maxRing {
-		return Ring{}, fmt.Errorf("cluster key: more than %d bytes: %w", maxRing, ErrBadKey)
+		return Ring{}, errmsg.Errorf(ErrBadKey, "cluster key: more than %d bytes", maxRing)
 	}
 	ring := Ring{use: -1}
 	for line := range bytes.Lines(bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))) {
@@ -136,10 +139,10 @@ func ReadRing(r io.Reader) (Ring, error) {
 		}
 		spare := len(words) == 2 && strings.EqualFold(words[1], accepted)
 		if len(words) > 1 && !spare {
-			return Ring{}, fmt.Errorf("cluster key: unexpected text after the key: %w", ErrBadKey)
+			return Ring{}, errmsg.Errorf(ErrBadKey, "cluster key: unexpected text after the key")
 		}
 		if !spare && ring.use >= 0 {
-			return Ring{}, fmt.Errorf("cluster key: two keys in use: %w", ErrBadKey)
+			return Ring{}, errmsg.Errorf(ErrBadKey, "cluster key: two keys in use")
 		}
 		if !spare {
 			ring.use = len(ring.keys)
@@ -147,7 +150,7 @@ func ReadRing(r io.Reader) (Ring, error) {
 		ring.keys = append(ring.keys, k)
 	}
 	if ring.use < 0 || len(ring.keys) > 2 || len(ring.keys) == 2 && ring.keys[0] == ring.keys[1] {
-		return Ring{}, fmt.Errorf("cluster key: found %d keys, expected one: %w", len(ring.keys), ErrBadKey)
+		return Ring{}, errmsg.Errorf(ErrBadKey, "cluster key: found %d keys, expected one", len(ring.keys))
 	}
 	return ring, nil
 }

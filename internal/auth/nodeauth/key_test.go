@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // TestReadRing: a key file may have gone through editors, shells and mail.
@@ -53,7 +54,7 @@ func TestReadRing(t *testing.T) {
 		if !errors.Is(err, nodeauth.ErrBadKey) || !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("ParseRing, %s: error = %v, want ErrBadKey", name, err)
 		}
-		if err != nil && strings.Contains(err.Error(), line[8:24]) {
+		if err != nil && strings.Contains(errmsg.Line(err), line[8:24]) {
 			t.Errorf("ParseRing, %s: error %q reveals the key", name, err)
 		}
 	}

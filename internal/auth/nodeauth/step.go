@@ -5,6 +5,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A State describes a Ring without revealing a key, so that members can tell each other how far they are.
@@ -82,7 +83,8 @@ func Next(own Ring, others []State, goal Goal) (next Ring, done bool, err error)
 	}
 	a, b := own.keys[0], own.keys[1]
 	if goal == Rotate && a == Plain {
-		return own, false, errmsg.Errorf(catalog.ErrConflict, "the cluster is being secured: finish that first with `symkeep cluster secure`")
+		return own, false, errmsg.New(catalog.ErrConflict, remedy.Say("finish that first with `symkeep cluster secure`"),
+			"the cluster is being secured")
 	}
 	least, most := 1+own.use, 1+own.use
 	for _, s := range others {
@@ -126,11 +128,12 @@ func nextOfSingle(own Ring, others []State, goal Goal) (next Ring, done bool, er
 	case goal == Undo && k != Plain:
 		return own, false, errTooLate
 	case goal == Rotate && k == Plain:
-		return own, false, errmsg.Errorf(catalog.ErrConflict, "the cluster has no key yet: run `symkeep cluster secure`")
+		return own, false, errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep cluster secure`"), "the cluster has no key yet")
 	case goal == Rotate, goal == Secure && k == Plain, goal != Undo && begun:
 		return at(k, NewKey(), 1), false, nil
 	}
 	return own, same, nil
 }
 
-var errTooLate = errmsg.Errorf(catalog.ErrConflict, "too late to undo, because members already reject connections without a key; run `symkeep cluster secure` to finish")
+var errTooLate = errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep cluster secure` to finish"),
+	"too late to undo, because members already reject connections without a key")

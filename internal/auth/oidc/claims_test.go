@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestNestedClaims(t *testing.T) {
@@ -61,14 +62,14 @@ func TestLoginAdvice(t *testing.T) {
 		`{"aud":"symkeep","exp":1,"memberOf":["dev"],"realm":{"roles":["a"]}}`: "groups is missing (received: aud, memberOf, realm.roles)",
 		`{"aud":"api://AzureADTokenExchange","groups":"dev"}`:                  "`--audience api://AzureADTokenExchange`",
 	} {
-		if _, err := oidc.Match(rules, "https://ci", parse(t, claims)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := oidc.Match(rules, "https://ci", parse(t, claims)); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("Match(%s) = %v, want %q", claims, err, want)
 		}
 	}
 	issuer := oidctest.New(t)
 	_, rest, _ := strings.Cut(issuer.Token(nil), ".")
 	token := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"HS256"}`)) + "." + rest
-	if _, err := oidc.NewVerifier(time.Now).Verify(t.Context(), oidc.Signer{Issuer: issuer.URL}, token); err == nil || !strings.Contains(err.Error(), "select a signing key") {
+	if _, err := oidc.NewVerifier(time.Now).Verify(t.Context(), oidc.Signer{Issuer: issuer.URL}, token); err == nil || !strings.Contains(errmsg.Line(err), "select a signing key") {
 		t.Errorf("Verify of a token with HS256 = %v, want advice", err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Variables of a CI job that symkeep defines itself.
@@ -44,11 +45,13 @@ func JobToken(ctx context.Context, getenv func(string) string) (string, error) {
 	case env("ACTIONS_ID_TOKEN_REQUEST_URL") != "":
 		return githubToken(ctx, env("ACTIONS_ID_TOKEN_REQUEST_URL"), env("ACTIONS_ID_TOKEN_REQUEST_TOKEN"), audience)
 	case env("GITEA_ACTIONS") != "": // it also sets GITHUB_ACTIONS
-		return "", errors.New("this Gitea job has no OIDC token: create a token with `symkeep token create --role push-only LABEL`, store it as a secret, and pass it in SYMKEEP_TOKEN")
+		return "", errmsg.New(nil, remedy.Say("create a token with `symkeep token create --role push-only LABEL`, store it as a secret, and pass it in SYMKEEP_TOKEN"),
+			"this Gitea job has no OIDC token")
 	case env("GITHUB_ACTIONS") != "":
-		return "", errors.New("this GitHub job is not allowed to request an OIDC token: add `permissions: {id-token: write, contents: read}` to it (not available for pull requests from forks)")
+		return "", errmsg.New(nil, remedy.Say("add `permissions: {id-token: write, contents: read}` to it (not available for pull requests from forks)"),
+			"this GitHub job is not allowed to request an OIDC token")
 	case env("GITLAB_CI") != "":
-		return "", fmt.Errorf("this GitLab job has no OIDC token: add `id_tokens: {%s: {aud: %s}}` to it", VarToken, audience)
+		return "", errmsg.New(nil, remedy.Say("add `id_tokens: {%s: {aud: %s}}` to it", VarToken, audience), "this GitLab job has no OIDC token")
 	case env("BUILDKITE_JOB_ID") != "":
 		return buildkiteToken(ctx, audience, env(varBuildkiteClaims))
 	case env("SYSTEM_OIDCREQUESTURI") != "":
@@ -81,7 +84,8 @@ func DefaultAudience(issuer string) string {
 // describes the pipeline.
 func azureToken(ctx context.Context, at, secret string) (string, error) {
 	if secret == "" || strings.HasPrefix(secret, "$(") { // an unknown variable is not expanded
-		return "", errors.New("this Azure Pipelines job cannot request an OIDC token: add `env: {SYSTEM_ACCESSTOKEN: $(System.AccessToken)}` to the step, or set SYMKEEP_TOKEN")
+		return "", errmsg.New(nil, remedy.Say("add `env: {SYSTEM_ACCESSTOKEN: $(System.AccessToken)}` to the step, or set SYMKEEP_TOKEN"),
+			"this Azure Pipelines job cannot request an OIDC token")
 	}
 	req, err := newTokenRequest(ctx, http.MethodPost, "SYSTEM_OIDCREQUESTURI", at, url.Values{"api-version": {"7.1"}})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func getenv(vars map[string]string) func(string) string {
@@ -77,10 +78,10 @@ func TestJobToken(t *testing.T) {
 		{"no job", nil, "", oidc.ErrNoJob.Error()},
 	} {
 		got, err := oidc.JobToken(t.Context(), getenv(tt.vars))
-		if got != tt.want || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+		if got != tt.want || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.err) {
 			t.Errorf("%s: %q, %v, want %q, %q", tt.name, got, err, tt.want, tt.err)
 		}
-		if err != nil && strings.Contains(err.Error(), "request-secret") {
+		if err != nil && strings.Contains(errmsg.Line(err), "request-secret") {
 			t.Errorf("%s: error shows the secret: %v", tt.name, err)
 		}
 	}

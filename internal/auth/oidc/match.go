@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Mismatch says why no rule lets a job in. Its text has no value of a rule and may be shown to the sender.
@@ -30,8 +32,12 @@ func (m *Mismatch) Error() string {
 			received = fmt.Sprintf(" (received: %.1000s)", m.receivedNames())
 		}
 	}
-	return fmt.Sprintf("no trust rule matches this login from %s: rule %s is the closest, but %s%s: %s",
-		m.Issuer, m.Rule, strings.Join(found, " and "), received, cmp.Or(m.advice(), "compare with `symkeep cluster trust list`"))
+	return fmt.Sprintf("no trust rule matches this login from %s: rule %s is the closest, but %s%s", m.Issuer, m.Rule, strings.Join(found, " and "), received)
+}
+
+// Advice implements errmsg.Advised.
+func (m *Mismatch) Advice() remedy.Remedy {
+	return remedy.Say("%s", cmp.Or(m.advice(), "compare with `symkeep cluster trust list`"))
 }
 
 // receivedNames lists the names of the claims in the token.
@@ -106,7 +112,8 @@ func Match(rules map[string]catalog.JobRule, issuer string, c Claims) (catalog.G
 
 // Untrusted is the error for an issuer without a rule.
 func Untrusted(issuer string) error {
-	return fmt.Errorf("no trust rule for logins from %.200q: an operator can add one with `symkeep cluster trust add`", issuer)
+	return errmsg.New(nil, remedy.Say("an operator can add one with `symkeep cluster trust add`"),
+		"there is no trust rule for logins from %.200q", issuer)
 }
 
 // differences returns the names of claims that are not as the rule wants.

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // A clock is moved by the test.
@@ -48,7 +49,7 @@ func TestVerify(t *testing.T) {
 			}
 			continue
 		}
-		if err == nil || !strings.Contains(err.Error(), tt.want) || errors.Is(err, catalog.ErrUnavailable) {
+		if err == nil || !strings.Contains(errmsg.Line(err), tt.want) || errors.Is(err, catalog.ErrUnavailable) {
 			t.Errorf("%s: error %v, want %q", tt.name, err, tt.want)
 		}
 	}
@@ -100,7 +101,7 @@ func TestIssuerDown(t *testing.T) {
 	}
 	issuer.Close()
 	_, err := v.Verify(t.Context(), oidc.Signer{Issuer: issuer.URL}, issuer.Token(nil))
-	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(err.Error(), issuer.URL) {
+	if !errors.Is(err, catalog.ErrUnavailable) || !strings.Contains(errmsg.Line(err), issuer.URL) {
 		t.Errorf("Verify = %v, want ErrUnavailable and the URL", err)
 	}
 	c.advance(2 * time.Hour)
@@ -144,7 +145,7 @@ func TestOtherServer(t *testing.T) {
 func TestMisspeltIssuer(t *testing.T) {
 	issuer := oidctest.New(t)
 	err := oidc.NewVerifier(time.Now).Probe(t.Context(), oidc.Signer{Issuer: issuer.URL + "/"})
-	if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), `"`+issuer.URL+`"`) {
+	if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), `"`+issuer.URL+`"`) {
 		t.Errorf("Probe = %v, want an ErrInvalid that names %s", err, issuer.URL)
 	}
 }
@@ -215,14 +216,14 @@ func TestMatch(t *testing.T) {
 		{`{"aud":"symkeep","owner":"secret"}`, catalog.Grant{}, `rule b is the closest, but repository_id is missing`},
 	} {
 		got, err := oidc.Match(rules, "https://ci", parse(t, tt.claims))
-		if !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+		if !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.err) {
 			t.Errorf("Match(%s) = %+v, %v, want %+v, %q", tt.claims, got, err, tt.want, tt.err)
 		}
-		if err != nil && (strings.Contains(err.Error(), "42") || strings.Contains(err.Error(), "99")) {
+		if err != nil && (strings.Contains(errmsg.Line(err), "42") || strings.Contains(errmsg.Line(err), "99")) {
 			t.Errorf("the error shows a value of a rule: %v", err)
 		}
 	}
-	if _, err := oidc.Match(rules, "https://new", nil); err == nil || !strings.Contains(err.Error(), "trust add") {
+	if _, err := oidc.Match(rules, "https://new", nil); err == nil || !strings.Contains(errmsg.Line(err), "trust add") {
 		t.Errorf("issuer without a rule: %v", err)
 	}
 }
@@ -261,7 +262,7 @@ func TestClosestRule(t *testing.T) {
 		{"c", "web", "groups", "0a1b", "too many groups"},
 	} {
 		rules[tt.id] = catalog.JobRule{Issuer: "sso", Audience: tt.audience, Claims: map[string]string{tt.claim: tt.value}}
-		if _, err := oidc.Match(rules, "sso", ann); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if _, err := oidc.Match(rules, "sso", ann); err == nil || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("Match with rule %s = %v, want %q", tt.id, err, tt.want)
 		}
 	}

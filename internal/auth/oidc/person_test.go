@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // TestEmail checks which addresses pass a rule, and which become the name of a person. A rule that an earlier version stored
@@ -43,7 +44,7 @@ func TestEmail(t *testing.T) {
 		c := token.with(userInfo)
 		passes := func(claims map[string]string) bool {
 			_, err := Match(map[string]catalog.JobRule{"a": {Issuer: "sso", Audience: "web", Claims: claims}}, "sso", c)
-			if err != nil && !strings.Contains(err.Error(), "your email address is") {
+			if err != nil && !strings.Contains(errmsg.Line(err), "your email address is") {
 				t.Errorf("%s with %s: the error does not explain the cause: %v", tt.token, tt.userInfo, err)
 			}
 			return err == nil

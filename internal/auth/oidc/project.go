@@ -3,8 +3,10 @@ package oidc
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strconv"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Project has the numeric ID of a GitHub repository or a GitLab project, or neither. In a trust rule, it stands for an issuer and a claim.
@@ -30,7 +32,8 @@ func (p Project) Require(issuer string, claims map[string]string) (string, error
 		system, id = gitlab, p.GitLab
 	}
 	if _, err := strconv.ParseUint(id, 10, 63); err != nil {
-		return "", fmt.Errorf("invalid --%s %q: use the numeric project ID, because someone else could register the name later: %s", system.flag, id, system.find)
+		return "", errmsg.New(nil, remedy.Say("%s", system.find),
+			"invalid --%s %q: expected the numeric project ID, because someone else could register the name later", system.flag, id)
 	}
 	claims[system.claim] = id
 	return cmp.Or(issuer, system.issuer), nil

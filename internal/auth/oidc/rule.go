@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // HasWildcard reports whether one of a rule's claim values contains a *.
@@ -26,8 +27,8 @@ const maxPersonalLifetime = 100 * 365 * 24 * time.Hour
 // CheckRule rejects a new rule that is malformed or unsafe. The error wraps catalog.ErrInvalid.
 func CheckRule(r catalog.JobRule) error {
 	if strings.Contains(r.Issuer, "?appid=") {
-		return errmsg.Errorf(catalog.ErrInvalid, "issuer %.200q: remove ?appid= from the issuer, and pass --jwks-url 'https://login.microsoftonline.com/TENANT_ID/discovery/v2.0/keys?appid=CLIENT_ID'",
-			r.Issuer)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("remove that, and pass --jwks-url 'https://login.microsoftonline.com/TENANT_ID/discovery/v2.0/keys?appid=CLIENT_ID'"),
+			"the issuer %.200q contains ?appid=", r.Issuer)
 	}
 	if err := r.Validate(); err != nil {
 		return err
@@ -47,7 +48,8 @@ func CheckRule(r catalog.JobRule) error {
 		}
 	}
 	if r.Wildcards {
-		return errmsg.Errorf(catalog.ErrInvalid, "the rule would accept every identity from %s: add a claim whose value is more than *", r.Issuer)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("add a claim whose value is more than *"),
+			"the rule would accept every identity from %s", r.Issuer)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -60,7 +61,8 @@ func NewSignIn(cfg SignInConfig) (*SignIn, error) {
 		return nil, err
 	}
 	if cfg.ClientID == "" {
-		return nil, errmsg.Errorf(catalog.ErrInvalid, "login at %s: the client ID is missing; use the one that the provider assigned to symkeep", issuer)
+		return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("use the one that the provider assigned to symkeep"),
+			"login at %s: the client ID is missing", issuer)
 	}
 	s := &SignIn{issuer: issuer, client: oauth2.Config{ClientID: cfg.ClientID, Scopes: splitList(cfg.Scopes)}, pending: map[string]*Login{}}
 	if len(s.client.Scopes) > 0 && !slices.Contains(s.client.Scopes, oidc.ScopeOpenID) {
@@ -98,7 +100,7 @@ func (s *SignIn) Begin(ctx context.Context, callback string, previous Attempt) (
 // error of admit. During that call, Pending returns the login.
 func (s *SignIn) Finish(ctx context.Context, callback, state, code string, a Attempt, admit func(idToken string) error) error {
 	if a.State == "" || state != a.State {
-		return errors.New("this login has expired or was started elsewhere; try again")
+		return errmsg.New(nil, remedy.Say("try again"), "this login has expired or was started elsewhere")
 	}
 	ctx = withProviderClient(ctx)
 	client, provider, err := s.discover(ctx, callback)

@@ -16,6 +16,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 const (
@@ -58,8 +59,8 @@ func (s *site) client() *http.Client { return &http.Client{Transport: s} }
 func (s *site) RoundTrip(req *http.Request) (*http.Response, error) {
 	u := req.URL
 	if u.Scheme != s.url.Scheme || !strings.EqualFold(u.Host, s.url.Host) {
-		return nil, errmsg.Errorf(catalog.ErrUnavailable, "its signing keys are on a different server (%s://%s); if you trust that server, add the rule with --jwks-url %.200q",
-			u.Scheme, u.Host, u)
+		return nil, errmsg.New(catalog.ErrUnavailable, remedy.Say("if you trust that server, add the rule with --jwks-url %.200q", u),
+			"its signing keys are on a different server (%s://%s)", u.Scheme, u.Host)
 	}
 	a := s.recent(u.String())
 	if a == nil {

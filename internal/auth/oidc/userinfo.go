@@ -3,11 +3,13 @@ package oidc
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A Login has the answer of the provider's endpoint userinfo about a person who logs in: OpenID Connect Core 1.0, section 5.3.
@@ -55,4 +57,5 @@ func (l *Login) Complete(token Claims) (Claims, error) {
 	return token.with(l.userInfo), incomplete
 }
 
-var errGroupsLeftOut = errors.New("the provider sends no usable ID token with all your groups: an operator can limit the groups claim at the provider")
+var errGroupsLeftOut = errmsg.New(nil, remedy.Say("an operator can limit the groups claim at the provider"),
+	"the provider sends no usable ID token with all your groups")

@@ -22,6 +22,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Audience is the audience of tokens and rules unless somebody names another one.
@@ -122,11 +123,11 @@ func (v *Verifier) Verify(ctx context.Context, signer Signer, token string) (Cla
 	case errors.Is(keys, catalog.ErrUnavailable):
 		return nil, keys
 	case errors.As(err, &expired):
-		return nil, fmt.Errorf("ID token: expired at %s (the current time is %s); request a new one",
-			expired.Expiry.UTC().Format(time.RFC3339), v.now().UTC().Format(time.RFC3339))
+		return nil, errmsg.New(nil, remedy.Say("request a new one"),
+			"the ID token expired at %s (the current time is %s)", expired.Expiry.UTC().Format(time.RFC3339), v.now().UTC().Format(time.RFC3339))
 	case hasSharedSecret(token):
-		return nil, fmt.Errorf("ID token from issuer %s is not valid: it is signed with the client secret instead of a private key: "+
-			"select a signing key for this application at the provider, or the algorithm RS256", name)
+		return nil, errmsg.New(nil, remedy.Say("select a signing key for this application at the provider, or the algorithm RS256"),
+			"ID token from issuer %s is not valid: it is signed with the client secret instead of a private key", name)
 	default:
 		text, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "oidc: "), "; expected") // a list of algorithms
 		return nil, fmt.Errorf("ID token from issuer %s is not valid: %s", name, text)
@@ -260,7 +261,8 @@ func (i *issuer) locateKeys(ctx context.Context) (string, error) {
 	ctx = oidc.ClientContext(ctx, i.site.client())
 	provider, err := oidc.NewProvider(ctx, i.name)
 	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return "", errmsg.Errorf(catalog.ErrInvalid, "issuer %s: it identifies itself as %.200q; trust that URL instead", i.name, other.Discovered)
+		return "", errmsg.New(catalog.ErrInvalid, remedy.Say("trust that URL instead"),
+			"issuer %s identifies itself as %.200q", i.name, other.Discovered)
 	}
 	if err != nil {
 		return "", i.unavailable(err)

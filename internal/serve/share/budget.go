@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/times"
 )
 
@@ -14,7 +16,7 @@ var (
 	// errNoRoom says that a file is left out on purpose, which is not a gap.
 	errNoRoom = errors.New("the available space is used by newer packages")
 
-	errDiskFull = errors.New("not enough disk space below the no-rebalance level: free up or add space")
+	errDiskFull = errmsg.New(nil, remedy.Say("free up or add space"), "not enough disk space below the no-rebalance level")
 )
 
 // A budget tracks the uncompressed files of a share, so that it can evict the oldest ones without reading the directory. A file is as old

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lockfile"
 )
@@ -93,7 +95,8 @@ func (t *tree) checkEmpty() error {
 		if e.Name() == lostAndFound || e.Name() == markerNew { // a crash may have left the latter
 			return nil
 		}
-		return fmt.Errorf("the directory contains %q but no %s, so symkeep will not modify it; use an empty directory", e.Name(), markerName)
+		return errmsg.New(nil, remedy.Say("use an empty directory"),
+			"the directory contains %q but no %s, so symkeep will not modify it", e.Name(), markerName)
 	})
 }
 
@@ -109,7 +112,7 @@ func (t *tree) lockMarker(cluster catalog.ClusterID) error {
 		return err
 	}
 	if err := lockfile.Lock(t.marker); err != nil {
-		return fmt.Errorf("another node is using the directory; each node needs its own: %w", err)
+		return errmsg.New(nil, remedy.Say("give each node its own"), "another node is using the directory: %w", err)
 	}
 	b, err := io.ReadAll(t.marker)
 	if err != nil {
@@ -120,10 +123,11 @@ func (t *tree) lockMarker(cluster catalog.ClusterID) error {
 	case err != nil:
 		return fmt.Errorf("marker %s: not JSON: %w", markerName, err)
 	case m.Version != int(t.form):
-		return fmt.Errorf("marker %s: version %d, expected %d (1: CAB files, 2: uncompressed files): use another directory", markerName, m.Version, t.form)
+		return errmsg.New(nil, remedy.Say("use another directory"),
+			"marker %s: version %d, expected %d (1: CAB files, 2: uncompressed files)", markerName, m.Version, t.form)
 	case m.Cluster != cluster:
-		return fmt.Errorf("the directory belongs to cluster %s, but this is cluster %s; use another directory, or empty it, including the hidden file %s",
-			m.Cluster, cluster, markerName)
+		return errmsg.New(nil, remedy.Say("use another directory, or empty it, including the hidden file %s", markerName),
+			"the directory belongs to cluster %s, but this is cluster %s", m.Cluster, cluster)
 	}
 	t.markerInfo, err = t.marker.Stat()
 	return err
@@ -169,8 +173,8 @@ func (t *tree) probe(dataDir string) error {
 		return err
 	}
 	if err := os.Link(source.Name(), filepath.Join(t.root.Name(), markerNew)); err != nil {
-		return fmt.Errorf("cannot create a hard link from data directory %s: both directories must be on the same file system, and it must support hard links: %w",
-			dataDir, errors.Unwrap(err))
+		return errmsg.New(nil, remedy.Say("put both directories on the same file system, which must support hard links"),
+			"cannot create a hard link from data directory %s: %w", dataDir, errors.Unwrap(err))
 	}
 	return t.root.Remove(markerNew)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 const (
@@ -129,7 +131,7 @@ func (g *gaps) listFiles() string {
 	var entries []string
 	for _, r := range g.named {
 		f := g.files[r]
-		reason := f.err.Error()
+		reason := errmsg.Line(f.err)
 		if len(entries) > 0 && len(reason) > maxReason { // an alarm has limited room, and covers two shares
 			reason = strings.ToValidUTF8(reason[:maxReason], "") + "..."
 		}

@@ -3,11 +3,12 @@ package share
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/localpath"
 )
@@ -49,7 +50,7 @@ func (m mountRecord) read() (string, error) {
 		err = json.Unmarshal(b, &f)
 	}
 	if err != nil {
-		return "", fmt.Errorf("cannot read %s; check that the share's volume is mounted, and delete the file: %w", m.path(), err)
+		return "", errmsg.New(nil, remedy.Say("check that the share's volume is mounted, and delete the file"), "cannot read %s: %w", m.path(), err)
 	}
 	if f.Dir != m.shareDir {
 		return "", nil
@@ -63,7 +64,8 @@ func (m mountRecord) check() error {
 	if err != nil || point == "" || isMountPoint(point) {
 		return err
 	}
-	return fmt.Errorf("%s was a mount point and no longer is: mount the volume again, or delete %s to rebuild the share without it", point, m.path())
+	return errmsg.New(nil, remedy.Say("mount the volume again, or delete %s to rebuild the share without it", m.path()),
+		"%s was a mount point and no longer is", point)
 }
 
 // update records the share's volume, unless the data directory is on the same one.

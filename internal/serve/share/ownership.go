@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/cab"
 )
 
@@ -20,7 +22,7 @@ import (
 // versions, and those whose seal a crash or a copy has lost, are compared with the catalog instead.
 
 // errForeign says that an entry which the share has not created is in the way.
-var errForeign = errors.New("not created by symkeep; move it elsewhere")
+var errForeign = errmsg.New(nil, remedy.Say("move it elsewhere"), "not created by symkeep")
 
 // A claimant is a package for which the share may have filled a folder.
 type claimant struct {

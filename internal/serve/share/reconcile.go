@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
 )
@@ -46,7 +48,7 @@ func (s *session) update(r request, staged *result) (missing *folder, _ error) {
 	if problem := nameProblem(r.name); problem != "" {
 		a, err := s.lookUp(r)
 		if a != nil {
-			err = errors.New(problem + ": rename the file, and delete its package")
+			err = errmsg.New(nil, remedy.Say("rename the file, and delete its package"), "%s", problem)
 		}
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
 )
@@ -160,7 +161,7 @@ func (s *Share) Run(ctx context.Context, cluster catalog.ClusterID) {
 	for reopened := false; ; reopened = true {
 		t, err := openTree(s.cfg, cluster)
 		if err != nil {
-			s.publish(report{comparing: true, problem: "cannot be used: " + err.Error(), progressAt: s.deps.Now()})
+			s.publish(report{comparing: true, problem: "cannot be used: " + errmsg.Line(err), progressAt: s.deps.Now()})
 		} else {
 			s.use(ctx, t, reopened)
 		}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/volume"
 )
@@ -70,7 +72,7 @@ func (c *Cache) restoreDir() error {
 		return nil
 	}
 	if target, err := os.Readlink(c.dir); err == nil {
-		return fmt.Errorf("it is a link to %s, which does not exist: create that directory, or remove the link", target)
+		return errmsg.New(nil, remedy.Say("create that directory, or remove the link"), "it is a link to %s, which does not exist", target)
 	}
 	c.dropMissing()
 	c.log.Warn("the download cache directory was deleted, creating it again", "path", c.dir)

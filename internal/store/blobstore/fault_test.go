@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 )
@@ -349,7 +350,7 @@ func TestWatermark(t *testing.T) {
 		t.Errorf("put on a full disk: %v, want ErrFull", err)
 	}
 	for _, want := range []string{"96.", "1000000000 bytes", "92 %", "free up or add disk space"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
+		if err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("put on a full disk: %q does not say %q", err, want)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/boltdb"
 )
 
@@ -27,7 +29,7 @@ var (
 
 const localFormat = "1"
 
-var errLocked = errors.New("another process is using this data directory; stop it first")
+var errLocked = errmsg.New(nil, remedy.Say("stop it first"), "another process is using this data directory")
 
 // openDB opens local.db, with its buckets. A panic of bbolt is an error, over pages that no
 // bbolt has written; the file stays open then, as who panicked has not let go of it.
@@ -305,8 +307,8 @@ func encodeEntry(e Entry) []byte {
 
 func decodeEntry(d catalog.Digest, b []byte) (Entry, error) {
 	if len(b) < entryFixed || b[0] != entryV1 {
-		return Entry{}, fmt.Errorf("local index: the entry for blob %s has %d bytes and format %d, expected at least %d bytes and format %d; remove local.db to rebuild it",
-			d, len(b), append(b, 0)[0], entryFixed, entryV1)
+		return Entry{}, errmsg.New(nil, remedy.Say("remove local.db to rebuild it"),
+			"local index: the entry for blob %s has %d bytes and format %d, expected at least %d bytes and format %d", d, len(b), append(b, 0)[0], entryFixed, entryV1)
 	}
 	e := Entry{Digest: d, Packed: catalog.Packed{SHA256: catalog.Digest(b[2:34]), Container: catalog.ContainerCab}}
 	if b[1] == 'g' {

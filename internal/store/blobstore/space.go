@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // FullAdvice says how to make room on a node's disk. Deleting packages would not help, because the trash keeps their files.
@@ -209,12 +210,11 @@ func (s *Store) reserveFree(use Use, n int64) (*reservation, error) {
 	sp.Reserved = s.reserved + n
 	if limit, level := use.Limit(sp.Marks); sp.Share() > limit {
 		if use == ForAnswer { // users read this text, so it has no path
-			return nil, errmsg.Errorf(catalog.ErrFull, "the disk is too full: usage would reach %.1f %%, and the limit is %.0f %%: free up or add disk space",
-				100*sp.Share(), 100*limit)
+			return nil, errmsg.New(catalog.ErrFull, remedy.Say("free up or add disk space"),
+				"the disk is too full: usage would reach %.1f %%, and the limit is %.0f %%", 100*sp.Share(), 100*limit)
 		}
-		return nil, errmsg.Errorf(catalog.ErrFull, "blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s "+
-			"threshold is %.0f %%: %s",
-			s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit, FullAdvice)
+		return nil, errmsg.New(catalog.ErrFull, remedy.Say("%s", FullAdvice),
+			"blob store %s: disk usage would reach %.1f %% of %d bytes after writing %d bytes, and the %s threshold is %.0f %%", s.cfg.Dir, 100*sp.Share(), sp.Used+sp.Avail, n, level, 100*limit)
 	}
 	s.reserved += n
 	return &reservation{s: s, left: n}, nil

@@ -193,7 +193,11 @@ func (a *azure) send(ctx context.Context, r azureRequest) (*http.Response, error
 	}
 	if s, _ := a.credentials.load(); resp.StatusCode == http.StatusForbidden { // the server decides, because this clock may be wrong
 		if end := s.expiry(); !end.IsZero() && time.Now().After(end) {
-			return nil, &failure{ErrRefused, "the SAS token expired at " + end.Format(time.RFC3339) + ": write a new one to " + a.credentials.path + " (no restart is needed)"}
+			return nil, &failure{
+				kind:   ErrRefused,
+				text:   "the SAS token expired at " + end.Format(time.RFC3339),
+				advice: "write a new one to " + a.credentials.path + " (no restart is needed)",
+			}
 		}
 	}
 	var answer struct{ Code, Message string }
@@ -212,7 +216,11 @@ func (a *azure) authorize(req *http.Request) error {
 	}
 	if s.sas != "" { // unlike a signature, the token is of use to any server that gets it
 		if to := req.URL.Scheme + "://" + req.URL.Host; to != "https://"+a.url.account+azureDomain && !slices.Contains(strings.Fields(s.origins), to) {
-			return &failure{ErrRefused, "the credentials file does not list this endpoint: if you trust it with the SAS token, add the line BlobEndpoint=" + to}
+			return &failure{
+				kind:   ErrRefused,
+				text:   "the credentials file does not list this endpoint",
+				advice: "if you trust it with the SAS token, add the line BlobEndpoint=" + to,
+			}
 		}
 		req.URL.RawQuery = strings.TrimPrefix(req.URL.RawQuery+"&"+s.sas, "&")
 		return nil

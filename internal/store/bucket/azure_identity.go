@@ -15,6 +15,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/AzureAD/microsoft-authentication-library-for-go/apps/managedidentity"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/watchdog"
 )
@@ -38,7 +40,8 @@ func newAzureIdentity(u URL, client *http.Client) (*azureIdentity, error) {
 	public := "https://" + u.account + azureDomain
 	origin := cmp.Or(urlOrigin().FindString(u.endpoint), public)
 	if origin != public && origin != urlOrigin().FindString(strings.ToLower(os.Getenv(endpointVariable))) {
-		return nil, fmt.Errorf("this endpoint is not allowed on this machine: if you trust it with the access token, set the environment variable %s=%s", endpointVariable, origin)
+		return nil, errmsg.New(nil, remedy.Say("if you trust it with the access token, set the environment variable %s=%s", endpointVariable, origin),
+			"this endpoint is not allowed on this machine")
 	}
 	client.Timeout = 0 // tokenCache sets the limit
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -68,10 +71,10 @@ func tokenSource(origin string, options azcore.ClientOptions) (azcore.TokenCrede
 		return nil, err
 	case source != managedidentity.DefaultToIMDS:
 	case os.Getenv("IDENTITY_ENDPOINT")+os.Getenv("IDENTITY_HEADER") != "":
-		return nil, errors.New("only one of IDENTITY_ENDPOINT and IDENTITY_HEADER is set: set both or neither")
+		return nil, errmsg.New(nil, remedy.Say("set both or neither"), "only one of IDENTITY_ENDPOINT and IDENTITY_HEADER is set")
 	case !azureCloud().MatchString(origin):
-		return nil, errors.New("the endpoint is outside Azure, so the virtual machine's token will not be sent to it: configure a token " +
-			"server with IDENTITY_ENDPOINT and IDENTITY_HEADER, or use --bucket-credentials-file")
+		return nil, errmsg.New(nil, remedy.Say("configure a token server with IDENTITY_ENDPOINT and IDENTITY_HEADER, or use --bucket-credentials-file"),
+			"the endpoint is outside Azure, so the virtual machine's token will not be sent to it")
 	}
 	managed := azidentity.ManagedIdentityCredentialOptions{ClientOptions: options}
 	if clientID != "" {
@@ -111,6 +114,9 @@ func (a *azureIdentity) tokenFailure(err error) error {
 	} else if ok || errors.Is(err, watchdog.ErrStalled) || errors.Is(err, context.DeadlineExceeded) {
 		kind = ErrUnavailable
 	}
-	return &failure{kind, fmt.Sprintf("could not get a token for this machine's Azure identity (%.350s): check that an "+
-		"identity is assigned, and set AZURE_CLIENT_ID if it is user-assigned", strings.TrimSpace(reason))}
+	return &failure{
+		kind:   kind,
+		text:   fmt.Sprintf("could not get a token for this machine's Azure identity (%.350s)", strings.TrimSpace(reason)),
+		advice: "check that an identity is assigned, and set AZURE_CLIENT_ID if it is user-assigned",
+	}
 }

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"symkeep/internal/errmsg"
 )
 
 // Access says how this machine reaches a bucket. S3 and Azure need either CredentialsFile or Role.
@@ -84,13 +86,17 @@ func Open(u URL, a Access) (*Bucket, error) {
 	case u.IsDirectory():
 		return &Bucket{url: u, access: a, transport: &transport{}, credentials: &credentialsFile{}, service: newFolder(u, a)}, nil
 	case a.Role && a.CredentialsFile != "":
-		return nil, &failure{ErrRefused, "both --bucket-credentials-file and --bucket-role are set: remove one"}
+		return nil, &failure{kind: ErrRefused, text: "both --bucket-credentials-file and --bucket-role are set", advice: "remove one"}
 	case !a.Role && a.CredentialsFile == "":
-		return nil, &failure{ErrRefused, "no credentials for the bucket: set --bucket-credentials-file, or --bucket-role to use the machine's AWS role or Azure identity"}
+		return nil, &failure{
+			kind:   ErrRefused,
+			text:   "no credentials for the bucket",
+			advice: "set --bucket-credentials-file, or --bucket-role to use the machine's AWS role or Azure identity",
+		}
 	}
 	t, err := newTransport(a)
 	if err != nil {
-		return nil, &failure{ErrRefused, "bucket CA file: " + err.Error()}
+		return nil, &failure{kind: ErrRefused, text: "bucket CA file: " + err.Error(), advice: errmsg.RemedyOf(err).Text}
 	}
 	b := &Bucket{url: u, access: a, transport: t, credentials: &credentialsFile{path: a.CredentialsFile, azure: u.isAzure()}}
 	if !a.Role {
@@ -104,7 +110,7 @@ func Open(u URL, a Access) (*Bucket, error) {
 		b.service, err = newS3(u, newKeyProvider(a, b.credentials), t)
 	}
 	if err != nil {
-		return nil, &failure{ErrRefused, "bucket " + u.String() + ": " + err.Error()}
+		return nil, &failure{kind: ErrRefused, text: "bucket " + u.String() + ": " + err.Error(), advice: errmsg.RemedyOf(err).Text}
 	}
 	return b, nil
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 const probeText = "symkeep wrote this object to test the bucket. You can delete it.\n"
@@ -75,7 +77,7 @@ func (b *Bucket) CheckLargePut(ctx context.Context) error {
 	defer cancel()
 	// The object exists if only the answer was lost. If this small request works, the size is the likely cause.
 	if b.Delete(ctx, key) == nil && errors.Is(err, ErrUnavailable) {
-		return fmt.Errorf("%w: small requests work, so %s", err, sizeAdvice)
+		return errmsg.New(nil, remedy.Say("%s", sizeAdvice), "%w, although small requests work", err)
 	}
 	return err
 }
@@ -175,5 +177,9 @@ func (b *Bucket) checkWrongMD5(ctx context.Context, p part) error {
 }
 
 func unsuitable(fault string) error {
-	return &failure{ErrRefused, "the bucket " + fault + ": check any proxies in front of it, or upgrade or replace the storage server"}
+	return &failure{
+		kind:   ErrRefused,
+		text:   "the bucket " + fault,
+		advice: "check any proxies in front of it, or upgrade or replace the storage server",
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/textfile"
 )
@@ -61,7 +62,7 @@ type fileVersion struct {
 func (c *credentialsFile) load() (secrets, error) {
 	s, err := c.read()
 	if err != nil {
-		return s, &failure{kind: ErrRefused, text: "bucket credentials file: " + err.Error()}
+		return s, &failure{kind: ErrRefused, text: "bucket credentials file: " + err.Error(), advice: errmsg.RemedyOf(err).Text}
 	}
 	return s, nil
 }

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket/directory"
 	"symkeep/internal/sys/watchdog"
 )
@@ -42,8 +44,11 @@ func (a Access) CheckWritable(u URL) error {
 	if !u.IsDirectory() || u.SamePlace(a.Directory) {
 		return nil
 	}
-	return &failure{ErrRefused, fmt.Sprintf("a node writes only to the directory in its own --backup-dir setting, which is %s here: "+
-		"to use %s, set SYMKEEP_BACKUP_DIR to that path on every node, and restart them", cmp.Or(a.Directory.dir, "empty"), u)}
+	return &failure{
+		kind:   ErrRefused,
+		text:   fmt.Sprintf("a node writes only to the directory in its own --backup-dir setting, which is %s here", cmp.Or(a.Directory.dir, "empty")),
+		advice: fmt.Sprintf("to use %s, set SYMKEEP_BACKUP_DIR to that path on every node, and restart them", u),
+	}
 }
 
 // do runs a request, and turns its fault into an error.
@@ -57,16 +62,16 @@ func (f *folder) do(ctx context.Context, r directory.Request) (directory.Respons
 	resp, err := f.client.Do(ctx, r)
 	switch {
 	case errors.Is(err, directory.ErrHung):
-		return resp, &failure{errThrottled, f.notResponding() + ": " + err.Error()}
+		return resp, &failure{kind: errThrottled, text: f.url.dir + " is not responding: " + err.Error(), advice: checkMount}
 	case errors.Is(err, watchdog.ErrStalled):
-		return resp, fmt.Errorf("%s: %w", f.notResponding(), err)
+		return resp, errmsg.New(nil, remedy.Say(checkMount), "%s is not responding: %w", f.url.dir, err)
 	case err == nil && resp.Fault != 0:
 		return resp, directoryFailure(f.url.dir, resp)
 	}
 	return resp, err
 }
 
-func (f *folder) notResponding() string { return f.url.dir + " is not responding, so check its mount" }
+const checkMount = "check its mount"
 
 func (f *folder) put(ctx context.Context, key string, p part) (versioned bool, err error) {
 	r := directory.Request{Op: directory.Write, Temp: rand.Text()}

@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/directory"
 )
 
 // ErrNoBackup is the kind of ErrRefused for a directory that contains no backup, such as an empty mount point.
-var ErrNoBackup = fmt.Errorf("%w because it contains no backup", ErrRefused)
+var ErrNoBackup = errmsg.Errorf(ErrRefused, "the directory contains no backup")
 
 // ErrFull is the kind of ErrRefused for a directory that has no room for an object.
-var ErrFull = fmt.Errorf("%w because it is full", ErrRefused)
+var ErrFull = errmsg.Errorf(ErrRefused, "the directory is full")
 
 // FullAdvice says how to make room in a backup directory.
 const FullAdvice = "add disk space, or remove old builds with `symkeep package purge`"
@@ -28,30 +29,30 @@ var (
 // directoryFailure explains the fault of a response. A directory that isn't there never gives ErrMissing, because that would count as
 // the loss of an object.
 func directoryFailure(dir string, resp directory.Response) *failure {
-	refused := func(format string, args ...any) *failure { return &failure{ErrRefused, fmt.Sprintf(format, args...)} }
+	refused := func(text, advice string) *failure { return &failure{kind: ErrRefused, text: text, advice: advice} }
 	isInaccessible := resp.Fault == directory.NoDirectory || resp.Fault == directory.Denied
 	if isInaccessible && isBelow(dir, hiddenInUnit) && runsUnderSystemd() {
-		return refused("systemd hides %s from the service: %s", dir, dropIn("ProtectHome=tmpfs", "BindPaths="+unitPath(dir)))
+		return refused("systemd hides "+dir+" from the service", dropIn("ProtectHome=tmpfs", "BindPaths="+unitPath(dir)))
 	}
 	switch resp.Fault {
 	case directory.Missing:
-		return &failure{ErrMissing, ErrMissing.Error()}
+		return &failure{kind: ErrMissing, text: ErrMissing.Error()}
 	case directory.NotAFile:
-		return &failure{ErrDamaged, resp.Detail}
+		return &failure{kind: ErrDamaged, text: resp.Detail}
 	case directory.NoDirectory:
-		return refused("the directory %s does not exist: mount it, or create it for the user that runs the node", dir)
+		return refused("the directory "+dir+" does not exist", "mount it, or create it for the user that runs the node")
 	case directory.NotMounted:
-		return refused("nothing is mounted at %s, although /etc/fstab lists it: mount it", resp.Detail)
+		return refused("nothing is mounted at "+resp.Detail+", although /etc/fstab lists it", "mount it")
 	case directory.NoBackup:
-		return &failure{ErrNoBackup, fmt.Sprintf("%s contains no backup: check that it is mounted", dir)}
+		return &failure{kind: ErrNoBackup, text: dir + " contains no backup", advice: "check that it is mounted"}
 	case directory.ReadOnly:
-		return refused("%s is read-only: %s", dir, readOnlyAdvice(dir))
+		return refused(dir+" is read-only", readOnlyAdvice(dir))
 	case directory.Denied:
-		return refused("permission denied in %s: %s", dir, permissionAdvice(dir))
+		return refused("permission denied in "+dir, permissionAdvice(dir))
 	case directory.Full:
-		return &failure{ErrFull, dir + " is full: " + FullAdvice}
+		return &failure{kind: ErrFull, text: dir + " is full", advice: FullAdvice}
 	}
-	return &failure{ErrUnavailable, dir + ": " + resp.Detail}
+	return &failure{kind: ErrUnavailable, text: dir + ": " + resp.Detail}
 }
 
 func readOnlyAdvice(dir string) string {

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,6 +10,9 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // The error of a request wraps one of these, or the error of its context.
@@ -18,40 +22,48 @@ var (
 	// ErrArchived means that the object is in a storage class that cannot be read.
 	ErrArchived = errors.New("the object is archived")
 	// ErrRefused means that an operator has to correct the URL, the credentials, their rights, or the certificate.
-	ErrRefused = errors.New("the bucket rejected the request")
+	ErrRefused = errors.New("the backup location rejected the request")
 	// ErrDamaged means that an object does not have the expected size or checksum.
 	ErrDamaged = errors.New("the object is corrupt")
 	// ErrUnavailable means that several attempts have failed, and a later one may succeed.
-	ErrUnavailable = errors.New("the bucket is unavailable")
+	ErrUnavailable = errors.New("the backup location is unavailable")
 )
 
 // ErrUnreadable is the kind of ErrDamaged for an object that keeps failing while other objects can be read.
 var ErrUnreadable = fmt.Errorf("%w and cannot be read", ErrDamaged)
 
 // errThrottled is the kind of ErrUnavailable with which a server asks for fewer requests.
-var errThrottled = fmt.Errorf("%w because it is busy", ErrUnavailable)
+var errThrottled = errmsg.Errorf(ErrUnavailable, "the storage server is busy")
 
 // errInternal is the kind of ErrUnavailable for a server error that names no cause.
-var errInternal = fmt.Errorf("%w because of an internal error", ErrUnavailable)
+var errInternal = errmsg.Errorf(ErrUnavailable, "the storage server has an internal error")
 
 const fullAdvice = "make room by raising the quota, adding storage, or expiring old object versions. " +
 	"Purging packages is not enough: nothing is deleted until the bucket accepts writes again, because each deletion waits for a new backup"
 
 // errDenied is the kind of ErrRefused for which rightsAdvice may know the reason.
-var errDenied = fmt.Errorf("%w because of missing permissions", ErrRefused)
+var errDenied = errmsg.Errorf(ErrRefused, "permission denied")
 
 var sizeAdvice = fmt.Sprintf("configure the server and any proxies in front of it to accept request bodies of %d MiB", minPartSize>>20)
 
-var errNoService = &failure{ErrRefused, "the response did not come from a storage service: check the endpoint in the URL and any proxies in front of it"}
+var errNoService = &failure{
+	kind:   ErrRefused,
+	text:   "the response did not come from a storage service",
+	advice: "check the endpoint in the URL and any proxies in front of it",
+}
 
 // A failure is an error of one of the kinds above. It does not wrap its cause, which may contain a secret.
 type failure struct {
-	kind error
-	text string
+	kind   error
+	text   string
+	advice string
 }
 
 // Error implements error.
 func (f *failure) Error() string { return f.text }
+
+// Advice implements errmsg.Advised.
+func (f *failure) Advice() remedy.Remedy { return remedy.Remedy{Text: f.advice} }
 
 // Unwrap returns the kind.
 func (f *failure) Unwrap() error { return f.kind }
@@ -62,7 +74,7 @@ func answerFailure(status int, code, message string) *failure {
 	kind, advice := ErrRefused, ""
 	switch code {
 	case "NoSuchKey", "BlobNotFound":
-		return &failure{ErrMissing, ErrMissing.Error()}
+		return &failure{kind: ErrMissing, text: ErrMissing.Error()}
 	case "InvalidObjectState", "BlobArchived", "BlobBeingRehydrated":
 		kind, advice = ErrArchived, "restore the object from the archive, and remove the lifecycle rule that moved it there"
 	case "BadDigest", "InvalidDigest", "Md5Mismatch", "InvalidRange":
@@ -89,7 +101,7 @@ func answerFailure(status int, code, message string) *failure {
 		case status == http.StatusServiceUnavailable, status == http.StatusTooManyRequests:
 			kind = errThrottled
 		case status == http.StatusInsufficientStorage, strings.Contains(code, "Quota"):
-			advice = "the bucket is full: " + fullAdvice
+			advice = "the bucket is full, so " + fullAdvice
 		case status >= 500 && status != http.StatusNotImplemented, status == http.StatusRequestTimeout:
 			kind = ErrUnavailable
 		case status == http.StatusRequestedRangeNotSatisfiable:
@@ -111,10 +123,7 @@ func answerFailure(status int, code, message string) *failure {
 	if message, _, _ = strings.Cut(message, "\n"); message != "" {
 		text += " (" + strings.TrimRight(message, ". \r") + ")"
 	}
-	if advice != "" {
-		text += ": " + advice
-	}
-	return &failure{kind, text}
+	return &failure{kind: kind, text: text, advice: advice}
 }
 
 // classify returns the failure for any error of a service.
@@ -126,12 +135,16 @@ func classify(err error) *failure {
 		err = e.Err
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return &failure{ErrRefused, err.Error() + ": if the endpoint uses a private CA, pass the CA certificate to each node with --bucket-ca-file"}
+		return &failure{
+			kind:   ErrRefused,
+			text:   err.Error(),
+			advice: "if the endpoint uses a private CA, pass the CA certificate to each node with --bucket-ca-file",
+		}
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok || errors.Is(err, http.ErrSchemeMismatch) {
-		return &failure{ErrRefused, "the endpoint does not use TLS: check its port, or use http://"}
+		return &failure{kind: ErrRefused, text: "the endpoint does not use TLS", advice: "check its port, or use http://"}
 	}
-	return &failure{ErrUnavailable, err.Error()}
+	return &failure{kind: ErrUnavailable, text: err.Error(), advice: errmsg.RemedyOf(err).Text}
 }
 
 // explain turns the error of a service into the error for the caller: one short line without secrets.
@@ -139,22 +152,27 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 	if err == nil {
 		return nil
 	}
+	place := "the bucket"
+	if b.url.IsDirectory() {
+		place = "the backup directory"
+	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s %q in the bucket: %w", verb, key, ctx.Err())
+		return fmt.Errorf("%s %q in %s: %w", verb, key, place, ctx.Err())
 	}
 	f := classify(err)
 	if b.url.IsDirectory() && errors.Is(f, ErrRefused) { // the problem concerns the whole directory
 		return f
 	}
-	text := fmt.Sprintf("%s %q in the bucket: %.600s", verb, key, printable(b.credentials.redact(f.text)))
-	if advice := b.rightsAdvice(verb); advice != "" && errors.Is(f, errDenied) {
-		text += ". " + advice
+	text := fmt.Sprintf("%s %q in %s: %.600s", verb, key, place, printable(b.credentials.redact(f.text)))
+	advice := fmt.Sprintf("%.600s", printable(b.credentials.redact(f.advice)))
+	if rights := b.rightsAdvice(verb); rights != "" && errors.Is(f, errDenied) {
+		advice += ". " + rights
 	}
 	mayBeFull := errors.Is(f, errDenied) || errors.Is(f, errInternal) // some servers have no error code for a full bucket
 	if verb == "write" && mayBeFull && !strings.HasPrefix(key, probePrefix) {
-		text += ". If the bucket is full, " + fullAdvice
+		advice = cmp.Or(advice, "check the storage server") + ". If the bucket is full, " + fullAdvice
 	}
-	return &failure{f.kind, text}
+	return &failure{kind: f.kind, text: text, advice: advice}
 }
 
 // rightsAdvice names the reasons for a 403 that an operator would not think of.

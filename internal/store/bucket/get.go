@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-var errReplaced = &failure{ErrUnavailable, "the object was replaced during the download"}
+var errReplaced = &failure{kind: ErrUnavailable, text: "the object was replaced during the download"}
 
 // Get returns the bytes of an object from offset on, and the size of the whole object. An offset other than 0 must be inside
 // the object. If the connection breaks, the body resumes with another request. It fails if the object was replaced in between.
@@ -58,16 +58,16 @@ func (d *download) request() error {
 func objectSize(header http.Header, offset int64) (total int64, err error) {
 	if offset == 0 {
 		if total, err = strconv.ParseInt(header.Get("Content-Length"), 10, 64); err != nil || total < 0 {
-			return 0, &failure{ErrRefused, "the response has no Content-Length header: check any proxies in front of the bucket"}
+			return 0, &failure{kind: ErrRefused, text: "the response has no Content-Length header", advice: "check any proxies in front of the bucket"}
 		}
 		return total, nil
 	}
 	var first, last int64
 	if _, err := fmt.Sscanf(header.Get("Content-Range"), "bytes %d-%d/%d", &first, &last, &total); err != nil || first != offset {
-		return 0, &failure{ErrRefused, "the server ignored the Range header: check any proxies in front of the bucket"}
+		return 0, &failure{kind: ErrRefused, text: "the server ignored the Range header", advice: "check any proxies in front of the bucket"}
 	}
 	if total <= offset {
-		return 0, &failure{ErrDamaged, fmt.Sprintf("found %d bytes, expected more than %d", total, offset)}
+		return 0, &failure{kind: ErrDamaged, text: fmt.Sprintf("found %d bytes, expected more than %d", total, offset)}
 	}
 	return total, nil
 }

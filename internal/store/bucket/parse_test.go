@@ -3,6 +3,8 @@ package bucket
 import (
 	"strings"
 	"testing"
+
+	"symkeep/internal/errmsg"
 )
 
 // urls maps a URL to its canonical form, or to a word of its error.
@@ -38,7 +40,7 @@ var urls = map[string]string{
 func TestParse(t *testing.T) {
 	for raw, want := range urls {
 		u, err := Parse(raw)
-		if err == nil && u.String() != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hid")) {
+		if err == nil && u.String() != want || err != nil && (!strings.Contains(errmsg.Line(err), want) || strings.Contains(errmsg.Line(err), "hid")) {
 			t.Errorf("%q: got %s, %v; want %s", raw, u, err, want)
 		}
 	}
@@ -91,10 +93,10 @@ var (
 func TestParseCredentials(t *testing.T) {
 	for text, want := range credentialFiles {
 		got, err := parseCredentials(text, false)
-		if err != nil && !strings.Contains(err.Error(), "hidden") {
+		if err != nil && !strings.Contains(errmsg.Line(err), "hidden") {
 			got, err = parseCredentials(text, true)
 		}
-		if got != want || (err != nil) != (want == secrets{}) || err != nil && strings.Contains(err.Error(), "hidden") {
+		if got != want || (err != nil) != (want == secrets{}) || err != nil && strings.Contains(errmsg.Line(err), "hidden") {
 			t.Errorf("%q: got %+v, %v", text, got, err)
 		}
 	}

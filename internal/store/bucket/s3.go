@@ -103,7 +103,7 @@ func (s *s3) translate(err error) error {
 	}
 	f := answerFailure(answer.StatusCode, answer.Code, answer.Message)
 	if errors.Is(f, ErrRefused) && answer.Region != "" && answer.Region != s.region {
-		f.text += ": set region=" + answer.Region + " in the URL"
+		f.advice = "set region=" + answer.Region + " in the URL"
 	}
 	return f
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -24,7 +26,7 @@ func (e encryption) validate() error {
 	case !kmsPattern().MatchString(e.kms):
 		return errors.New("invalid kms option in the bucket URL: expected a key ID, alias/NAME, or an ARN")
 	case e.kms != "" && e.sse == "AES256":
-		return errors.New("the bucket URL sets kms, but sse=AES256 does not use a KMS key: set sse=aws:kms, or remove kms")
+		return errmsg.New(nil, remedy.Say("set sse=aws:kms, or remove kms"), "the bucket URL sets kms, but sse=AES256 does not use a KMS key")
 	}
 	return nil
 }

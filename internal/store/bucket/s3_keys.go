@@ -18,7 +18,11 @@ type roleKeys struct{ *credentials.IAM }
 func (r roleKeys) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	keys, err := r.IAM.RetrieveWithCredContext(c)
 	if err != nil {
-		return keys, &failure{ErrRefused, "could not get credentials for this machine's AWS role (" + err.Error() + "): attach a role, or use --bucket-credentials-file"}
+		return keys, &failure{
+			kind:   ErrRefused,
+			text:   "could not get credentials for this machine's AWS role (" + err.Error() + ")",
+			advice: "attach a role, or use --bucket-credentials-file",
+		}
 	}
 	return keys, nil
 }

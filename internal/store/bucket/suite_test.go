@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/store/cab"
@@ -226,7 +227,7 @@ func must(t *testing.T, err error) {
 
 func wantError(t *testing.T, err, kind error, text string) {
 	t.Helper()
-	if !errors.Is(err, kind) || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), buckettest.SecretKey) {
+	if !errors.Is(err, kind) || !strings.Contains(errmsg.Line(err), text) || strings.Contains(errmsg.Line(err), buckettest.SecretKey) {
 		t.Errorf("got %v, want %q with %q and without a secret", err, kind, text)
 	}
 }

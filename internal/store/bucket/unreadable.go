@@ -65,7 +65,7 @@ func (b *Bucket) recheck(ctx context.Context, key string, request func() error, 
 		}
 	}
 	b.reads.sawUnreadable.Store(true)
-	return &failure{ErrUnreadable, "the object is corrupt: reading it keeps failing while other objects can be read (" + classify(err).text + ")"}
+	return &failure{kind: ErrUnreadable, text: "the object is corrupt: reading it keeps failing while other objects can be read (" + classify(err).text + ")"}
 }
 
 // isListed reports whether a listing shows the object. A failed read doesn't prove that it exists, because the response "no such

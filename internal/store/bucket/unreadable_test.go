@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
 )
@@ -87,7 +88,7 @@ func TestFullBucketAdvice(t *testing.T) {
 		defer server.Close()
 		full := buckettest.Server{DirectURL: buckettest.S3URL(server.URL), CredentialsFile: buckettest.Credentials(t)}
 		err := full.Open(t).Put(t.Context(), "object", strings.NewReader("x"), 1)
-		if !errors.Is(err, bucket.ErrRefused) || !strings.Contains(err.Error(), "raising the quota") {
+		if !errors.Is(err, bucket.ErrRefused) || !strings.Contains(errmsg.Line(err), "raising the quota") {
 			t.Errorf("Put after %s = %v, want advice on making room", code, err)
 		}
 	}

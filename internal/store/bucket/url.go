@@ -8,6 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -51,7 +53,7 @@ func Parse(raw string) (URL, error) {
 		return parseDirectory(raw)
 	}
 	if secretPattern().MatchString(raw) {
-		return URL{}, errors.New("the bucket URL seems to contain a secret: move it to the credentials file on each node")
+		return URL{}, errmsg.New(nil, remedy.Say("move it to the credentials file on each node"), "the bucket URL seems to contain a secret")
 	}
 	place, query, _ := strings.Cut(strings.TrimSpace(raw), "?")
 	scheme, place, _ := strings.Cut(place, "://")
@@ -69,14 +71,15 @@ func Parse(raw string) (URL, error) {
 	}
 	u.name, u.prefix, _ = strings.Cut(strings.TrimRight(place, "/")+"/", "/")
 	if !u.isAzure() && strings.Contains(u.name, ":") {
-		return URL{}, errors.New("the bucket name contains a colon: specify a host and port with ?endpoint=https://HOST:PORT. For Ceph's " +
-			"TENANT:BUCKET, leave out the tenant and use the keys of a user in that tenant")
+		return URL{}, errmsg.New(nil, remedy.Say("specify a host and port with ?endpoint=https://HOST:PORT, and leave out a Ceph tenant, which follows from the keys"),
+			"the bucket name contains a colon")
 	}
 	if !namePattern().MatchString(u.name) {
 		return URL{}, errors.New("the bucket or container name in the URL must consist of 3 to 63 letters, digits, dots and hyphens: expected " + urlForms)
 	}
 	if !prefixPattern().MatchString(u.prefix) {
-		return URL{}, errors.New("invalid prefix in the bucket URL: use only ASCII letters, digits and . _ = - separated by single slashes, and put ? before any options")
+		return URL{}, errmsg.New(nil, remedy.Say("use only ASCII letters, digits and . _ = - separated by single slashes, and put ? before any options"),
+			"invalid prefix in the bucket URL")
 	}
 	if err := u.parseOptions(query); err != nil {
 		return URL{}, err
@@ -104,7 +107,7 @@ func (u *URL) parseOptions(query string) error {
 	for name, values := range options {
 		switch {
 		case len(values) > 1 || values[0] == "": // an unset variable must not select the public cloud
-			return errors.New("an option in the bucket URL is empty or repeated: give it one value, or remove it")
+			return errmsg.New(nil, remedy.Say("give it one value, or remove it"), "an option in the bucket URL is empty or repeated")
 		case name == "endpoint":
 			u.endpoint = strings.ToLower(strings.TrimSuffix(values[0], "/"))
 		case name == "region" && !u.isAzure():

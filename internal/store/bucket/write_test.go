@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/buckettest"
 )
@@ -58,7 +59,7 @@ func TestLimitOfAProxy(t *testing.T) {
 		})
 		wantError(t, resets.CheckLargePut(t.Context()), bucket.ErrUnavailable, "16 MiB")
 		m.Down.Store(true)
-		if err := resets.CheckLargePut(t.Context()); err == nil || strings.Contains(err.Error(), "MiB") {
+		if err := resets.CheckLargePut(t.Context()); err == nil || strings.Contains(errmsg.Line(err), "MiB") {
 			t.Errorf("got %v for an outage, want an error without the size", err)
 		}
 	})

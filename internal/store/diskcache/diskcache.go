@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/internal/sys/lru"
 )
@@ -65,7 +66,7 @@ func Open[K comparable, V any](cfg Config[K, V]) (*Cache[K, V], error) {
 	c := &Cache[K, V]{cfg: cfg, folders: map[string]Usage{}}
 	folders, err := os.ReadDir(cfg.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return c, fmt.Errorf("%w: it is safe to delete the directory", err)
+		return c, errmsg.Advise(err, remedy.Say("it is safe to delete the directory"))
 	}
 	type found struct {
 		entry *Entry[K, V]

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -21,7 +23,8 @@ func Check(name string, values ...string) error {
 		switch scheme := strings.ToLower(strings.TrimSpace(urlScheme().FindString(v))); scheme {
 		case "":
 		case "s3://", "azure://":
-			return fmt.Errorf("%s is a URL (%s...), but must be a local path; to use a bucket, see `symkeep bucket set`, `symkeep bucket compare --all` and `symkeep backup restore URL`", name, scheme)
+			return errmsg.New(nil, remedy.Say("to use a bucket, see `symkeep bucket set`, `symkeep bucket compare --all` and `symkeep backup restore URL`"),
+				"%s is a URL (%s...), but must be a local path", name, scheme)
 		default:
 			return fmt.Errorf("%s is a URL (%s...), but must be a local path", name, scheme)
 		}

@@ -4,10 +4,11 @@ package suspend
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -68,7 +69,7 @@ func CheckLoop(what string, last time.Time) error {
 		return nil
 	}
 	if since := time.Since(last); since > loopLimit {
-		return fmt.Errorf("%s has made no progress for %s; restart the process", what, since.Round(time.Second))
+		return errmsg.New(nil, remedy.Say("restart the process"), "%s has made no progress for %s", what, since.Round(time.Second))
 	}
 	return nil
 }

@@ -13,6 +13,9 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // NewReader returns a reader that gives the text of r in UTF-8 and without a byte order mark. It decodes UTF-16 with a mark, as
@@ -75,7 +78,7 @@ func Secret(lines []string) (string, error) {
 	case len(lines) != 1:
 		return "", errors.New("the file is empty or has more than one line, expected only the secret")
 	case strings.Contains(lines[0], "\x00"):
-		return "", errors.New("not a text file: save it as UTF-8")
+		return "", errmsg.New(nil, remedy.Say("save it as UTF-8"), "not a text file")
 	}
 	return lines[0], nil
 }

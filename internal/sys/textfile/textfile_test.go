@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/textfile"
 )
 
@@ -76,7 +77,7 @@ func TestReadSecret(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := textfile.Secret(lines)
-		if got != tt.want || (err == nil) != (tt.wantErr == "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+		if got != tt.want || (err == nil) != (tt.wantErr == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.wantErr) {
 			t.Errorf("%s: Secret = %q, %v, want %q, %q", tt.name, got, err, tt.want, tt.wantErr)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -23,7 +25,7 @@ func Parse(data []byte) (*yaml.Node, error) {
 	lines := bytes.SplitAfter(data, []byte("\n"))
 	for i, line := range lines {
 		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d: not UTF-8: save the file as UTF-8", i+1) // there may be a password in it
+			return nil, errmsg.New(nil, remedy.Say("save the file as UTF-8"), "line %d: not UTF-8", i+1) // there may be a password in it
 		}
 	}
 	doc, next, err := parseTwo(data)
@@ -72,9 +74,9 @@ func syntaxError(lines [][]byte, err error) error {
 	advice := "check the indentation, and put values with special characters in quotes"
 	switch {
 	case strings.HasPrefix(strings.TrimLeft(line, " -"), "\t"):
-		return fmt.Errorf("invalid YAML: line %d is indented with a tab: use spaces instead", at+1)
+		return errmsg.New(nil, remedy.Say("use spaces instead"), "invalid YAML: line %d is indented with a tab", at+1)
 	case aliasError().MatchString(problem) && strings.Contains(line, "*"):
-		return fmt.Errorf("invalid YAML: line %d: put a value that begins with * in quotes", at+1)
+		return errmsg.New(nil, remedy.Say("put the value in quotes"), "invalid YAML: line %d has a value that begins with *", at+1)
 	case strings.HasPrefix(line, "```"):
 		advice = "remove the Markdown code fences"
 	case strings.Contains(line, `\`) && strings.Contains(line, `"`):
@@ -84,5 +86,5 @@ func syntaxError(lines [][]byte, err error) error {
 	case bytes.ContainsRune(bytes.Join(lines[:at+1], nil), '\u00a0'):
 		advice = "replace the no-break spaces (U+00A0) in or before this line with ordinary spaces"
 	}
-	return fmt.Errorf("invalid YAML: line %d: %s: %s", at+1, problem, advice)
+	return errmsg.New(nil, remedy.Say("%s", advice), "invalid YAML: line %d: %s", at+1, problem)
 }

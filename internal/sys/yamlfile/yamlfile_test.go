@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/yamlfile"
 )
 
@@ -14,19 +15,19 @@ func TestSyntaxErrors(t *testing.T) {
 		"server:\n\t- http://a\n":                   "line 2 is indented with a tab",
 		"name: a\n\tzone: b\n":                      "line 2 is indented with a tab",
 		"server:\r\n  \t- http://a\r\n":             "line 2 is indented with a tab",
-		"a: '*, *'\nb: [x, *.pdb]\n":                "line 2: put a value that begins with * in quotes",
-		"a: b # *c, *d\nb:\n  - *acme\n":            "line 3: put a value that begins with * in quotes",
-		"# a\n\na: 1\nb: []\n  - c: d\n    e: f\n":  "line 5: did not find expected key: to add entries",
+		"a: '*, *'\nb: [x, *.pdb]\n":                "line 2 has a value that begins with *; put the value in quotes",
+		"a: b # *c, *d\nb:\n  - *acme\n":            "line 3 has a value that begins with *; put the value in quotes",
+		"# a\n\na: 1\nb: []\n  - c: d\n    e: f\n":  "line 5: did not find expected key; to add entries",
 		"a:\n  - b: 1\n    c: 2\n\n   d: 3\ne: 4\n": "line 5: did not find",
 		"a: [1,\n  2]\nb: \"c\nd: e\n":              "line 3: found unexpected end",
 		"a: 1\nb: \x01\n":                           "line 2: control characters",
 		"```yaml\na: 1\n```":                        "line 1: found character that cannot start any token: remove the Markdown",
 		"a:\u00a01\nb: 2\n":                         "no-break spaces",
-		"a: 1\nb: \"D:\\symbols\"\n":                "line 2: found unknown escape character: backslashes",
+		"a: 1\nb: \"D:\\symbols\"\n":                "line 2: found unknown escape character; backslashes",
 		"a: b\nc: \xe9\n":                           "line 2: not UTF-8",
 		"a: b\n---\nc: d\n":                         "line 3: the file must contain only one",
 	} {
-		if _, err := yamlfile.Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := yamlfile.Parse([]byte(text)); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("Parse(%q) = %v, want an error with %q", text, err, want)
 		}
 	}

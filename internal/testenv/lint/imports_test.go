@@ -12,11 +12,12 @@ import (
 var layers = [][]string{
 	// The tests of every package may import these.
 	{"internal/testenv/syncfault", "internal/testenv/tooltest"},
+	{"internal/render/remedy"},
+	{"internal/errmsg"},
 	{
-		"docs", "internal/api/health", "internal/render/remedy", "internal/symid", "internal/sys", "internal/testenv/freeport",
+		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/freeport",
 		"internal/testenv/fulltest", "internal/testenv/memnet",
 	},
-	{"internal/errmsg"},
 	{"internal/catalog", "internal/serve/misses", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},
 	{
 		"internal/api/upload", "internal/auth/access", "internal/auth/audit", "internal/auth/nodeauth", "internal/auth/oidc",

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/node/internal/cluster"
@@ -44,8 +45,8 @@ func (s *Service) Repair(ctx context.Context, d catalog.Digest, packed io.Reader
 		return errmsg.Errorf(catalog.ErrInvalid, "blob %s: the file contains blob %x", d, info.RawSHA256)
 	}
 	if info.PackedSHA256 != row.Packed.SHA256 && row.HasCopy() {
-		return errmsg.Errorf(catalog.ErrConflict, "blob %s: the file is compressed differently from the replicas that the catalog lists: remove the dead members that had them, "+
-			"and try again", d)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("remove the dead members that had them, and try again"),
+			"blob %s: the file is compressed differently from the replicas that the catalog lists", d)
 	}
 	stored, err := file.Replace(info)
 	if err != nil {

@@ -73,7 +73,7 @@ func (s *Service) backUp(ctx context.Context, store *repo.Store, deletions *dele
 	if _, err := s.Cluster.Propose(ctx, result); err != nil {
 		return err
 	}
-	s.Logger.Info("catalog copied to the bucket", "key", v.run.Key, "index", v.run.Index, "bytes", v.run.Bytes, "lost", v.run.Lost)
+	s.Logger.Info("catalog copied to the backup location", "key", v.run.Key, "index", v.run.Index, "bytes", v.run.Bytes, "lost", v.run.Lost)
 	if err := s.expireCatalogs(ctx, store, before.Upload); err != nil {
 		return err
 	}

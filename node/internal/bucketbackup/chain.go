@@ -64,7 +64,7 @@ func (s *Service) reconcileChain(ctx context.Context, store *repo.Store) error {
 		if !errors.Is(ownerErr, repo.ErrNoOwner) || !endsWithOwnLink {
 			return ownerErr
 		}
-		s.Logger.Warn("replacing a missing or unreadable object in the bucket", "key", catalog.OwnerKey)
+		s.Logger.Warn("replacing a missing or unreadable object in the backup location", "key", catalog.OwnerKey)
 		if err := store.Claim(ctx); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (s *Service) repairChainEnd(ctx context.Context, store *repo.Store, b catal
 	}
 	_, err := store.Stat(ctx, own.Key)
 	if isUnusable(err) {
-		s.Logger.Warn("catalog is missing or corrupt in the bucket", "key", own.Key, "err", err)
+		s.Logger.Warn("catalog is missing or corrupt in the backup location", "key", own.Key, "err", err)
 		_, err = s.Cluster.Propose(ctx, raftfsm.RecordBucketTasks{Number: store.Number, Miss: true})
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/node/internal/cluster/members"
@@ -76,7 +77,7 @@ func checkCold(ctx context.Context, store *repo.Store, set catalog.BucketSetting
 		return checkColdDirectory(set)
 	}
 	if rule := expiry(ctx, store, traits); rule != "" {
-		return errmsg.Errorf(catalog.ErrConflict, "%v, or use --keep-local all", repo.Expiring(rule))
+		return errmsg.New(catalog.ErrConflict, remedy.Say("%s, or use --keep-local all", repo.KeepCurrentObjects), "%v", repo.Expiring(rule))
 	}
 	if !set.Versioned && !set.AllowUnversioned {
 		return errUnversioned
@@ -92,18 +93,18 @@ func (s *Service) rejection(err error) error {
 
 // checkUnclaimed returns an error if the bucket belongs to another cluster, or has no owner but already contains backups.
 func (s *Service) checkUnclaimed(ctx context.Context, store *repo.Store) error {
-	const advice = "choose another bucket or prefix, or restore a cluster from this bucket and run `symkeep bucket take-over` there"
+	const advice = "choose another backup location or prefix, or restore a cluster from this backup location and run `symkeep bucket take-over` there"
 	ctx, cancel := context.WithTimeout(ctx, testTime)
 	defer cancel()
 	switch owner, err := store.Owner(ctx); {
 	case err != nil || owner == s.Catalog.ClusterID():
 		return err
 	case owner != "":
-		return fmt.Errorf("the bucket belongs to cluster %q: %s", owner, advice)
+		return errmsg.New(nil, remedy.Say("%s", advice), "the backup location belongs to cluster %q", owner)
 	}
 	key, err := anyBackup(ctx, store)
 	if key != "" {
-		return fmt.Errorf("the bucket has no owner, but already contains the object %q: %s", key, advice)
+		return errmsg.New(nil, remedy.Say("%s", advice), "the backup location has no owner, but already contains the object %q", key)
 	}
 	return err
 }
@@ -136,7 +137,7 @@ func (s *Service) testFromMember(ctx context.Context, m catalog.Member, t peerap
 	case m.ID == s.Self:
 		return s.TestBucket(ctx, t)
 	case !s.Cluster.Alive(m.ID):
-		return peerapi.BucketTestResult{}, errors.New("the node is down: start it, or remove it from the cluster")
+		return peerapi.BucketTestResult{}, errmsg.New(nil, remedy.Say("start it, or remove it from the cluster"), "the node is down")
 	}
 	ctx, cancel := context.WithTimeout(ctx, testTimeout(t)+firstRetry)
 	defer cancel()
@@ -174,7 +175,7 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 	}
 	slices.Sort(failed)
 	if len(failed) > 0 {
-		return traits, errmsg.Errorf(catalog.ErrConflict, "the bucket test failed, so nothing was changed: %s", strings.Join(failed, "; "))
+		return traits, errmsg.Errorf(catalog.ErrConflict, "the backup test failed, so nothing was changed: %s", strings.Join(failed, "; "))
 	}
 	return traits, nil
 }

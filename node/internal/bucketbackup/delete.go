@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -13,6 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/fault"
@@ -121,7 +122,7 @@ func (d *deleter) deleteNext(ctx context.Context, store *repo.Store) error {
 			return err
 		}
 	}
-	d.Logger.Info("unused blobs deleted from the bucket", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
+	d.Logger.Info("unused blobs deleted from the backup location", "blobs", len(digests), "kept", len(first.blobs)-len(digests))
 	d.mu.Lock()
 	d.batches = slices.DeleteFunc(d.batches, func(b batch) bool { return b.published.Equal(first.published) })
 	d.mu.Unlock()
@@ -153,7 +154,8 @@ func (d *deleter) withoutKept(ctx context.Context, store *repo.Store, kept []cat
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("no blobs are deleted while a kept backup is unreadable: %w: recover that object, or delete the backup with `symkeep bucket discard %s`", err, k.Key)
+			return nil, errmsg.New(nil, remedy.Say("recover that object, or delete the backup with `symkeep bucket discard %s`", k.Key),
+				"no blobs are deleted while a kept backup is unreadable: %w", err)
 		}
 	}
 	return slices.DeleteFunc(digests, isProtected), nil

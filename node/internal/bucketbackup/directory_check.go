@@ -3,12 +3,12 @@ package bucketbackup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/node/internal/datadir"
@@ -31,7 +31,7 @@ func (s *Service) checkDirectory(ctx context.Context, store *repo.Store) error {
 	case errors.Is(err, repo.ErrOtherOwner): // reconcileChain finds out why
 		return nil
 	case errors.Is(err, bucket.ErrNoBackup):
-		return fmt.Errorf("%w; to start again on an empty disk, run `symkeep bucket remove`, and then `symkeep bucket set %s`", err, datadir.Quote(b.URL))
+		return errmsg.Advise(err, remedy.Say("check that it is mounted, or start again on an empty disk with `symkeep bucket remove` and then `symkeep bucket set %s`", datadir.Quote(b.URL)))
 	case err != nil && !errors.Is(err, repo.ErrNoOwner):
 		return err
 	}
@@ -66,9 +66,9 @@ func (s *Service) checkRelated(ctx context.Context, store *repo.Store, own catal
 // adviseOnSetting adds the other way to resolve a difference between this node's directory and the cluster's.
 func (s *Service) adviseOnSetting(err error) error {
 	if dir := s.ownDirectory(); dir != "" {
-		return fmt.Errorf("%w; to move the backups instead, run `symkeep bucket set %s`", err, datadir.Quote(dir))
+		return errmsg.Advise(err, remedy.Say("%s; to move the backups instead, run `symkeep bucket set %s`", errmsg.RemedyOf(err), datadir.Quote(dir)))
 	}
-	return fmt.Errorf("%w; to stop the backups instead, run `symkeep bucket remove`", err)
+	return errmsg.Advise(err, remedy.Say("%s; to stop the backups instead, run `symkeep bucket remove`", errmsg.RemedyOf(err)))
 }
 
 // compareWithLeader asks the leader for an object that this node has just written, and records the answer in store.Astray. If the leader
@@ -87,7 +87,7 @@ func (s *Service) compareWithLeader(ctx context.Context, store *repo.Store, key 
 }
 
 // errOtherDirectory is the result of a test whose witness this node doesn't see.
-var errOtherDirectory = errors.New("mount the same storage there on every node")
+var errOtherDirectory = errmsg.New(nil, remedy.Say("mount the same storage there on every node"), "the nodes see different directories")
 
 // checkSameDirectory returns an error unless this node may write to the directory of a test, and sees the same files there as the sender.
 func (s *Service) checkSameDirectory(ctx context.Context, store *repo.Store, t peerapi.BucketTest) error {
@@ -102,7 +102,7 @@ func (s *Service) checkSameDirectory(ctx context.Context, store *repo.Store, t p
 	}
 	_, err := store.Stat(ctx, t.Witness)
 	if errors.Is(err, bucket.ErrMissing) {
-		return fmt.Errorf("%s is not the directory that the other node sees: %w", store.URL(), errOtherDirectory)
+		return errmsg.Errorf(errOtherDirectory, "%s is not the directory that the other node sees", store.URL())
 	}
 	return err
 }
@@ -125,10 +125,11 @@ func (s *Service) testDirectoryFromAllMembers(ctx context.Context, store *repo.S
 func checkColdDirectory(set catalog.BucketSettings) error {
 	switch {
 	case set.SameDisk:
-		return errmsg.Errorf(catalog.ErrConflict, "%s is on the same disk as a node's data, so it cannot take cold files: use another disk, or --keep-local all", set.URL)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("use another disk, or --keep-local all"),
+			"%s is on the same disk as a node's data, so it cannot take cold files", set.URL)
 	case !set.AllowUnversioned:
-		return errmsg.Errorf(catalog.ErrConflict, "a directory keeps no deleted files, so an accidental deletion would destroy the only copy of a cold "+
-			"file: take snapshots of it, and add --allow-unversioned")
+		return errmsg.New(catalog.ErrConflict, remedy.Say("take snapshots of it, and add --allow-unversioned"),
+			"a directory keeps no deleted files, so an accidental deletion would destroy the only copy of a cold file")
 	}
 	return nil
 }

@@ -3,12 +3,12 @@ package bucketbackup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
@@ -106,12 +106,13 @@ func (s *Service) checkDirectoryUnowned(ctx context.Context) error {
 	case err != nil:
 		return err
 	case isOwn && backup != "":
-		return fmt.Errorf("%s contains backups of this cluster or of a copy of it: to continue them, stop any copy and run `symkeep bucket set %s`",
-			store.URL(), datadir.Quote(s.ownDirectory()))
+		return errmsg.New(nil, remedy.Say("to continue them, stop any copy and run `symkeep bucket set %s`", datadir.Quote(s.ownDirectory())),
+			"%s contains backups of this cluster or of a copy of it", store.URL())
 	case backup != "":
 		return s.errOtherBackup(store.URL())
 	case owner != "" && !isOwn:
-		return fmt.Errorf("%s belongs to cluster %q, which has saved no backup there yet: choose another directory", store.URL(), owner)
+		return errmsg.New(nil, remedy.Say("choose another directory"),
+			"%s belongs to cluster %q, which has saved no backup there yet", store.URL(), owner)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/memnet"
@@ -19,7 +20,7 @@ import (
 
 func wantRefusal(t *testing.T, err error, text string) {
 	t.Helper()
-	if wantError(t, text, err, catalog.ErrConflict); err != nil && !strings.Contains(err.Error(), text) {
+	if wantError(t, text, err, catalog.ErrConflict); err != nil && !strings.Contains(errmsg.Line(err), text) {
 		t.Errorf("got %v, want %q", err, text)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/node/internal/bucketbackup/savedcatalog"
 	"symkeep/raftfsm"
@@ -25,9 +26,11 @@ func (s *Service) DiscardBackup(ctx context.Context, r api.DiscardBackupRequest)
 	case b.ReadOnly:
 		return st, s.rejection(repo.ErrNotBackingUp)
 	case !b.Chain.Keeps(r.Key):
-		return st, errmsg.Errorf(catalog.ErrNotFound, "%.80q is not a kept backup: use a name that `symkeep bucket status` lists as \"kept\"", r.Key)
+		return st, errmsg.New(catalog.ErrNotFound, remedy.Say("use a name that `symkeep bucket status` lists as \"kept\""),
+			"%.80q is not a kept backup", r.Key)
 	case b.Backup.Key == "":
-		return st, errmsg.Errorf(catalog.ErrConflict, "this cluster has no complete backup of its own yet: run `symkeep bucket backup` first")
+		return st, errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep bucket backup` first"),
+			"this cluster has no complete backup of its own yet")
 	}
 	audit.Describe(ctx, "discarded the kept backup %s", r.Key)
 	if err := s.deleteKept(ctx, r.Key); err != nil {

@@ -29,7 +29,7 @@ func (s *Service) watchAccess(ctx context.Context) {
 				break
 			}
 			if err := s.HandOver(ctx, id); err == nil {
-				s.Logger.Warn("leadership transferred because this node cannot use the bucket", "peer", string(id), "err", own.Error)
+				s.Logger.Warn("leadership transferred because this node cannot use the backup location", "peer", string(id), "err", own.Error)
 				break
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/buckettest"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/testenv/fulltest"
@@ -233,7 +234,7 @@ func (s *months) clone() {
 // takeOver gives up the saved packages that the cluster lacks only if it has to insist.
 func (s *months) takeOver() {
 	if _, err := s.main.Backups.TakeOverBucket(s.t.Context()); err != nil {
-		if !strings.Contains(err.Error(), "--despite-newer") {
+		if !strings.Contains(errmsg.Line(err), "--despite-newer") {
 			s.t.Fatal(err)
 		}
 		kept := s.main.Must(s.main.Backups.TakeOverDespiteNewer(s.t.Context())).Chain.Kept

@@ -2,11 +2,12 @@ package bucketbackup
 
 import (
 	"context"
-	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 )
@@ -70,7 +71,8 @@ func (s *Service) checkOnlyCopiesOfPrefix(ctx context.Context, store *repo.Store
 			continue
 		}
 		if _, err := repo.StatBlob(ctx, store.Bucket, row); err != nil {
-			return fmt.Errorf("the new bucket is missing objects that no running node can upload again, so copy all objects to it first: %w", err)
+			return errmsg.New(nil, remedy.Say("copy all objects to it first"),
+				"the new backup location is missing objects that no running node can upload again: %w", err)
 		}
 	}
 	return nil

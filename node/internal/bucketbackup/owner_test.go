@@ -274,7 +274,7 @@ func TestBucketNotBackingUp(t *testing.T) {
 		}
 
 		spare.Must(spare.Backups.TakeOverDespiteNewer(t.Context()))
-		spare.AwaitAlarm("two clusters are using this bucket")
+		spare.AwaitAlarm("two clusters are using this backup location")
 		spare.Until("the end of the alarm", func(api.BucketStatus) bool { return !spare.HasAlarm(catalog.AlarmNotBackingUp) })
 		awaitAdvice(owner, "--despite-newer") // a restore would lose tuesday
 		owner.Push("wednesday", machinetest.NewFile(4, 300))

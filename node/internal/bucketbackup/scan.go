@@ -127,7 +127,7 @@ func (v *bucketScan) noteUnknown(key string) {
 	}
 	count := v.add(&v.run.Unknown, 1)
 	if count <= maxLogged && v.Catalog.Bucket().Writable() {
-		v.Logger.Info("unknown object in the bucket", "key", key)
+		v.Logger.Info("unknown object in the backup location", "key", key)
 	}
 	if _, ok := catalog.ParseObjectKey(key); ok {
 		v.mu.Lock()
@@ -165,7 +165,7 @@ func (v *bucketScan) verifyAndMark(ctx context.Context, row catalog.Blob) error 
 	err = v.store.Verify(ctx, row)
 	switch {
 	case repo.IsBad(err):
-		v.Logger.Warn("object is missing or corrupt in the bucket", "blob", row.Digest, "err", err)
+		v.Logger.Warn("object is missing or corrupt in the backup location", "blob", row.Digest, "err", err)
 		v.queueMark(row, catalog.ObjectAbsent)
 		row.InBucket = false
 		if !v.comparing {

@@ -18,7 +18,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -111,7 +110,7 @@ func (s *Service) Status() api.BucketStatus {
 // withNodeProblems adds the bucket alarms of all nodes, except those that repeat a problem or the state of the cluster.
 func (s *Service) withNodeProblems(problems []string, stopped *api.NotBackingUp) []string {
 	for _, a := range s.Catalog.Alarms() {
-		repeatsState := stopped != nil && strings.HasPrefix(a.Text, api.NotBackingUpPrefix)
+		repeatsState := stopped != nil && a.IsAboutNotBackingUp()
 		if a.Code == catalog.AlarmBucket && !repeatsState && !slices.Contains(problems, a.Text) {
 			problems = append(problems, fmt.Sprintf("node %s: %s", s.Members.NameOf(a.Node), a.Text))
 		}
@@ -157,7 +156,7 @@ func (s *Service) Lead(ctx context.Context) error {
 		st := s.Status()
 		var old, stopped, low string
 		if st.BackupOld {
-			old = fmt.Sprintf("no complete backup has been saved to the bucket in the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
+			old = fmt.Sprintf("no complete backup has been saved to the backup location in the last %d hours: see `symkeep bucket status`", oldAfter*st.BackupEvery()/time.Hour)
 		}
 		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
 			stopped = st.NotBackingUp.String()

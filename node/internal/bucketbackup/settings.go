@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/node/internal/cluster"
@@ -22,8 +23,8 @@ import (
 
 const maxKeepLocal = 100 * 365 * 24 * time.Hour
 
-var errUnversioned = errmsg.Errorf(catalog.ErrConflict, "versioning is not enabled on the bucket, so an accidental deletion would destroy the only "+
-	"copy of a cold file: enable versioning, or add --allow-unversioned")
+var errUnversioned = errmsg.New(catalog.ErrConflict, remedy.Say("enable versioning, or add --allow-unversioned"),
+	"versioning is not enabled on the bucket, so an accidental deletion would destroy the only copy of a cold file")
 
 // ShowBucket also works without a leader. Then the answer may be outdated.
 func (s *Service) ShowBucket(ctx context.Context) (api.BucketStatus, error) {
@@ -156,7 +157,7 @@ func (s *Service) commandFor(ctx context.Context, old catalog.Bucket, r api.SetB
 		return c, errmsg.Errorf(catalog.ErrInvalid, "keep_local_ms %d: expected 0, or a duration between 1 second and 100 years", keep)
 	}
 	if r.AllowUnversioned && keep == 0 && r.URL == "" && r.KeepLocalMillis == nil {
-		return c, errmsg.Errorf(catalog.ErrInvalid, "--allow-unversioned has no effect without cold files: add --keep-local")
+		return c, errmsg.New(catalog.ErrInvalid, remedy.Say("add --keep-local"), "--allow-unversioned has no effect without cold files")
 	}
 	c.Settings.URL, c.Settings.KeepLocalMillis = u.String(), keep
 	c.Settings.RemovedDirectory = ""
@@ -271,9 +272,9 @@ func (s *Service) propose(ctx context.Context, c raftfsm.Command) (api.BucketSta
 // checkUnneeded returns an error if the bucket has the only copy of a blob. The catalog checks that too, but counts dead holders.
 func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	if b.OnlyCopies > 0 {
-		return errmsg.Errorf(catalog.ErrConflict, "the current bucket holds the only copy of %d blobs: run `symkeep bucket set --keep-local all`, and wait "+
-			"until `symkeep bucket status` shows that the nodes have all blobs (unfinished pushes can delay this); if "+
-			"the bucket is permanently gone, see `symkeep bucket remove --lose-files`", b.OnlyCopies)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep bucket set --keep-local all`, and wait until `symkeep bucket status` shows that the nodes have all blobs (unfinished "+
+			"pushes can delay this); if the location is permanently gone, see `symkeep bucket remove --lose-files`"),
+			"the current backup location holds the only copy of %d blobs", b.OnlyCopies)
 	}
 	if b.Blobs == 0 || !slices.ContainsFunc(s.Members.All(), func(m catalog.Member) bool { return !s.Cluster.Alive(m.ID) }) {
 		return nil
@@ -281,8 +282,8 @@ func (s *Service) checkUnneeded(ctx context.Context, b catalog.Bucket) error {
 	for first := range 256 {
 		err := s.eachBlob(ctx, byte(first), func(row catalog.Blob) error {
 			if s.onlyInBucket(row) {
-				return errmsg.Errorf(catalog.ErrConflict, "the current bucket holds the only copy of blob %s that is still reachable, because "+
-					"the nodes that store it are down: start or remove them first", row.Digest)
+				return errmsg.New(catalog.ErrConflict, remedy.Say("start or remove them first"),
+					"the current backup location holds the only copy of blob %s that is still reachable, because the nodes that store it are down", row.Digest)
 			}
 			return nil
 		})

@@ -3,11 +3,11 @@ package bucketbackup
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/raftfsm"
 )
@@ -20,10 +20,11 @@ import (
 func (s *Service) CheckWanted(ctx context.Context, old catalog.Bucket, want catalog.BucketSettings) (raftfsm.SetBucket, error) {
 	if want.URL == "" && !old.IsDirectory() {
 		if want.KeepLocalMillis > 0 {
-			return raftfsm.SetBucket{}, errors.New("keep-local needs a bucket: set its url, or use keep-local: all")
+			return raftfsm.SetBucket{}, errmsg.New(nil, remedy.Say("set its url, or use keep-local: all"), "keep-local needs a backup location")
 		}
 		if old.URL != "" {
-			return raftfsm.SetBucket{}, fmt.Errorf("an empty url would stop the backups to %s: write that URL here, or first run `symkeep bucket remove`", old.URL)
+			return raftfsm.SetBucket{}, errmsg.New(nil, remedy.Say("write that URL here, or first run `symkeep bucket remove`"),
+				"an empty url would stop the backups to %s", old.URL)
 		}
 		return raftfsm.SetBucket{Number: old.Number, Replace: true}, nil
 	}
@@ -33,8 +34,8 @@ func (s *Service) CheckWanted(ctx context.Context, old catalog.Bucket, want cata
 		return raftfsm.SetBucket{}, errors.New(`only the nodes choose a backup directory: start them with --backup-dir, and write url: ""`)
 	}
 	if nextErr == nil && formerErr == nil && !former.IsDirectory() && !next.SameService(former) {
-		return raftfsm.SetBucket{}, errors.New("the nodes would send the credentials for the current bucket to another address: " +
-			"give them the new credentials, and switch with `symkeep bucket set URL`")
+		return raftfsm.SetBucket{}, errmsg.New(nil, remedy.Say("give them the new credentials, and switch with `symkeep bucket set URL`"),
+			"the nodes would send the credentials for the current bucket to another address")
 	}
 	old.AllowUnversioned = false
 	c, err := s.commandFor(ctx, old, api.SetBucketRequest{URL: want.URL, KeepLocalMillis: &want.KeepLocalMillis, AllowUnversioned: want.AllowUnversioned})
@@ -62,8 +63,8 @@ func (s *Service) TestWanted(ctx context.Context, checked raftfsm.SetBucket) (ra
 	case want.KeepLocalMillis > 0 && !want.AllowUnversioned && !c.Settings.Versioned:
 		return c, errUnversioned
 	case c.Chain != nil && c.Chain.DisplacedBy != "":
-		return c, errmsg.Errorf(catalog.ErrConflict, "the bucket contains newer backups than this cluster has made: run `symkeep bucket set URL`, "+
-			"and then `symkeep bucket take-over`")
+		return c, errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep bucket set URL`, and then `symkeep bucket take-over`"),
+			"the backup location contains newer backups than this cluster has made")
 	}
 	return c, nil
 }

@@ -52,9 +52,9 @@ func (s *Service) notBackingUp(b catalog.Bucket) *api.NotBackingUp {
 func lostOwnership(b catalog.Bucket) *api.NotBackingUp {
 	switch {
 	case b.ReadOnly:
-		return api.NeedsTakeOver("this cluster was restored, so it uses the bucket in read-only mode")
+		return api.NeedsTakeOver("this cluster was restored, so it uses the backup location in read-only mode")
 	case b.Chain.DisplacedBy != "":
-		return api.NeedsTakeOver("another cluster or a copy of this one has taken over the bucket or saved a newer backup (" + b.Chain.DisplacedBy + ")")
+		return api.NeedsTakeOver("another cluster or a copy of this one has taken over the backup location or saved a newer backup (" + b.Chain.DisplacedBy + ")")
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (s *Service) noteConflict(err error) {
 	case err == nil, errors.Is(err, repo.ErrNotBackingUp):
 		s.conflict.Store(nil)
 	case errors.Is(err, repo.ErrOtherOwner):
-		s.conflict.Store(api.NeedsTakeOver("the bucket belongs to another cluster"))
+		s.conflict.Store(api.NeedsTakeOver("the backup location belongs to another cluster"))
 	}
 }
 
@@ -129,7 +129,7 @@ func (s *Service) adviseOnOtherBackups(b catalog.Bucket, state *api.NotBackingUp
 		state.Command = s.restoreCommand(b)
 		return
 	}
-	state.Before = "to keep both that backup and this cluster's pushes, stop any other cluster that uses the bucket"
+	state.Before = "to keep both that backup and this cluster's pushes, stop any other cluster that uses the backup location"
 	state.Command = "symkeep bucket take-over --yes --despite-newer"
 }
 
@@ -153,7 +153,7 @@ func (s *Service) watchOtherBackups(ctx context.Context) {
 		}
 		began := time.Now()
 		if err := s.updateComparison(ctx, b); err != nil && ctx.Err() == nil {
-			s.Logger.Warn("could not compare the cluster with the backups in the bucket", "err", err)
+			s.Logger.Warn("could not compare the cluster with the backups in the backup location", "err", err)
 		}
 		pause = adviceEvery + 10*time.Since(began)
 	}

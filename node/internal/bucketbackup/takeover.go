@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
@@ -68,7 +69,8 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, s.rejection(err)
 	}
 	if !chain.Newest.Is(next.chainEnd) {
-		return st, errmsg.Errorf(catalog.ErrConflict, "a new backup, %s, was saved during the take-over: run the command again", chain.LastKey())
+		return st, errmsg.New(catalog.ErrConflict, remedy.Say("run the command again"),
+			"a new backup, %s, was saved during the take-over", chain.LastKey())
 	}
 	if slices.Contains(chain.Unreadable, repo.ObjectionKey) { // the new link ends only an objection that can be read
 		if err := store.WriteObjection(ctx, repo.Objection{}); err != nil {
@@ -84,7 +86,7 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 		return st, err
 	}
 	if err := store.Publish(ctx, next.chain.Newest); err != nil {
-		s.Logger.Warn("could not record the take-over in the bucket, the leader will retry", "err", err)
+		s.Logger.Warn("could not record the take-over in the backup location, the leader will retry", "err", err)
 	}
 	return st, nil
 }
@@ -92,14 +94,14 @@ func (s *Service) takeOver(ctx context.Context, despiteNewer bool) (st api.Bucke
 // errOtherPackages returns the error that rejects a take-over because a newer backup contains additional packages. It recommends
 // whichever next step loses nothing.
 func (s *Service) errOtherPackages(c *backupComparison) error {
-	advice := "add --despite-newer, which keeps that backup in the bucket; restoring it instead would lose packages"
+	advice := "add --despite-newer, which keeps that backup in the backup location; restoring it instead would lose packages"
 	if s.restoreLosesNothing(c) {
 		advice = "it also contains all of this cluster's packages, so restore it with `symkeep backup " +
 			"restore` (--despite-newer would continue without the extra packages)"
 	}
 	other := c.others[0]
-	return errmsg.Errorf(catalog.ErrConflict, "the newer backup %s contains %s that this cluster never had (%s), so nothing was changed: %s",
-		other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages), advice)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("%s", advice),
+		"the newer backup %s contains %s that this cluster never had (%s), so nothing was changed", other.Key, render.Count(other.Count, "package"), render.PackageNames(other.Packages))
 }
 
 // A takeOverPlan says how this cluster would continue the history of a bucket.

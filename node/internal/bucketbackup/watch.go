@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket/repo"
 	"symkeep/internal/sys/sleep"
 )
@@ -102,7 +104,8 @@ func (s *Service) recordAccess(err error) {
 // explainTimeout replaces a deadline error with a message for operators, and returns other errors unchanged.
 func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return errors.New("the bucket is not responding: check the storage server, and the endpoint and firewall or the mount")
+		return errmsg.New(nil, remedy.Say("check the storage server, and the endpoint and firewall or the mount"),
+			"the backup location is not responding")
 	}
 	return err
 }
@@ -121,7 +124,7 @@ func (s *Service) alarmText() string {
 		return shared[0]
 	}
 	if text == "" && s.hasLost.Load() {
-		return "some files are neither on a node nor in the bucket, so a restore cannot recover them: see `symkeep package list --lost`"
+		return "some files are neither on a node nor in the backup location, so a restore cannot recover them: see `symkeep package list --lost`"
 	}
 	if store, err := s.Link.Current(); text == "" && err == nil {
 		if end := store.CredentialsExpire(); !end.IsZero() && end.Sub(s.Now()) < expiryWarning {
@@ -138,16 +141,16 @@ func (s *Service) clusterProblems(b catalog.Bucket) (problems []string) {
 	case stopped != nil:
 		problems = append(problems, stopped.String())
 	case b.Chain.Objector != "":
-		problems = append(problems, repo.Objected(b.Chain.Objector).Error())
+		problems = append(problems, errmsg.Line(repo.Objected(b.Chain.Objector)))
 	case s.objectionUnreadable.Load():
-		problems = append(problems, repo.DeletionsPaused(repo.ObjectionKey).Error())
+		problems = append(problems, errmsg.Line(repo.DeletionsPaused(repo.ObjectionKey)))
 	}
 	backupFoundArchived := b.Upload.Archived > 0 && b.Upload.Index > b.Compare.Index
 	if b.Compare.Archived > 0 || backupFoundArchived {
 		problems = append(problems, "the bucket contains archived objects: restore them, remove the lifecycle rule that archived them, and run `symkeep bucket compare`")
 	}
 	if b.Writable() && b.Expires != "" {
-		problems = append(problems, repo.Expiring(b.Expires).Error()+", and run `symkeep bucket compare`")
+		problems = append(problems, errmsg.Line(repo.Expiring(b.Expires))+", and run `symkeep bucket compare`")
 	}
 	needsVersioning := b.KeepLocalMillis > 0 && !b.AllowUnversioned
 	if b.Writable() && needsVersioning && !b.Versioned {

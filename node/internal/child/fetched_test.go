@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/symfile/symfiletest"
 	"symkeep/internal/symid"
@@ -124,7 +125,7 @@ func TestFetched(t *testing.T) {
 	} {
 		packed, err := runFetched(t, tt.request, tt.answer)
 		if tt.file == nil {
-			if _, ok := err.(refusal); !ok || !strings.Contains(err.Error(), tt.refusal) { //nolint:errorlint // the child sends it unwrapped
+			if _, ok := err.(refusal); !ok || !strings.Contains(errmsg.Line(err), tt.refusal) { //nolint:errorlint // the child sends it unwrapped
 				t.Errorf("%s with %.20q = %v, want a refusal with %q", tt.request, tt.answer, err, tt.refusal)
 			}
 			continue

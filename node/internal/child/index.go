@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"symkeep/internal/crash/addrmap/build"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symfile/elf"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/priority"
@@ -78,12 +79,11 @@ func (r Runner) BuildIndex(ctx context.Context, x Index) error {
 	if errors.As(err, new(signalError)) { // an operator or a lack of memory is a more likely reason than the files
 		last, err = r.runWithinBudget(ctx, newJob)
 	}
-	switch {
+	switch d, died := errors.AsType[*death](err); {
 	case errors.As(err, new(signalError)):
 		return &IndexRefusal{Reason: "the indexing process was killed twice: check whether the node is low on memory"}
-	case errors.Is(err, ErrDied) && ctx.Err() == nil:
-		reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), ErrDied.Error()+": "), "\n") // without a stack trace
-		return &IndexRefusal{Reason: "the indexing process died: " + reason}
+	case died && ctx.Err() == nil:
+		return &IndexRefusal{Reason: errmsg.RemedyOf(err).After("the indexing process died: " + d.summary())}
 	case err != nil:
 		return err
 	case last.Index == nil:
@@ -145,7 +145,7 @@ func (x Index) run() error {
 	if err == nil || errors.As(err, new(*fs.PathError)) || errors.As(err, new(*IndexRefusal)) {
 		return err
 	}
-	return &IndexRefusal{Reason: err.Error()}
+	return &IndexRefusal{Reason: errmsg.Line(err)}
 }
 
 func (x Index) write(in build.Input) error {

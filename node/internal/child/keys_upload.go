@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/durable"
 )
@@ -83,7 +84,8 @@ func (r *KeyReader) keep(f upload.File, body io.Reader, command string, use func
 		return fmt.Errorf("%s: %w", f.Name, uploadError(err))
 	}
 	if size > api.MaxFindFile {
-		return errmsg.Errorf(catalog.ErrInvalid, "%s: the file exceeds the upload limit of %d bytes: run `symkeep %s FILE` to read it locally", f.Name, api.MaxFindFile, command)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("run `symkeep %s FILE` to read it locally", command),
+			"%s: the file exceeds the upload limit of %d bytes", f.Name, api.MaxFindFile)
 	}
 	return use(dir, keysRequest{Path: path, Size: size, Name: f.Name})
 }
@@ -96,12 +98,14 @@ func (r *KeyReader) inSlot(ctx context.Context, slots chan struct{}, f keysReque
 	case slots <- struct{}{}: // only now, so that slow clients do not block others
 		defer func() { <-slots }()
 	case <-wait.Done():
-		return errmsg.Errorf(catalog.ErrUnavailable, "%s: this node is busy reading %d other files: try another node, or try again later", f.Name, maxReaders)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("try another node, or try again later"),
+			"%s: this node is busy reading %d other files", f.Name, maxReaders)
 	}
 	err := read()
 	if errors.Is(err, ErrDied) {
 		r.log.Warn("cannot read uploaded file", "file", f.Name, "bytes", f.Size, "err", err)
-		return errmsg.Errorf(catalog.ErrInvalid, "%s: the server cannot read this file: run `symkeep %s FILE` to read it locally", f.Name, command)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("run `symkeep %s FILE` to read it locally", command),
+			"%s: the server cannot read this file", f.Name)
 	}
 	return err
 }
@@ -116,7 +120,8 @@ type countedBody struct {
 func (b *countedBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
 	if b.read += int64(n); b.all.Add(int64(n)) > maxUploadBytes {
-		return 0, fmt.Errorf("uploads in progress on this node exceed %d GiB: try another node, or try again later", maxUploadBytes>>30)
+		return 0, errmsg.New(nil, remedy.Say("try another node, or try again later"),
+			"uploads in progress on this node exceed %d GiB", maxUploadBytes>>30)
 	}
 	return n, err
 }

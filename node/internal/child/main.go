@@ -12,6 +12,7 @@ import (
 	"runtime/debug"
 	"strconv"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/store/bucket/directory"
 )
 
@@ -28,7 +29,7 @@ func Main(ctx context.Context, in io.Reader, out io.Writer) error {
 	a := newAnswer(out)
 	last, err := runJob(ctx, newRequest(in), a)
 	if err != nil {
-		last = lastAnswer{Error: err.Error()}
+		last = lastAnswer{Error: errmsg.Line(err)}
 	}
 	return errors.Join(err, a.write(answerLine{Done: &last}), a.flush())
 }

@@ -14,6 +14,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // runningProgram leads to the program of the process that opens it, even if the file of the program was moved or removed. It
@@ -118,11 +121,11 @@ func (r Runner) run(ctx context.Context, j job) (*lastAnswer, error) {
 	case killed:
 		return nil, r.memoryError(j)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, fmt.Errorf("%w: timed out after %s", ErrDied, j.timeout)
+		return nil, &death{how: fmt.Sprintf("timed out after %s", j.timeout)}
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}
-	err = fmt.Errorf("%w: %v (reading its output: %v): %s", ErrDied, waitErr, readErr, stderr.String())
+	err = &death{how: fmt.Sprintf("%v (reading its output: %v)", waitErr, readErr), stderr: stderr.String()}
 	if cmd.ProcessState.ExitCode() < 0 {
 		return nil, signalError{err}
 	}
@@ -148,7 +151,7 @@ func (r Runner) forUploads() Runner {
 func (r Runner) memoryError(j job) error {
 	used := fmt.Sprintf("used more than %d MiB of memory", r.Memory>>20)
 	if r.capped {
-		return fmt.Errorf("%w: it %s", ErrDied, used)
+		return &death{how: "it " + used}
 	}
 	limit := "--validator-memory"
 	if r.ContainerMemory > 0 {
@@ -157,7 +160,29 @@ func (r Runner) memoryError(j job) error {
 	if r.OverMemory != nil {
 		r.OverMemory(fmt.Sprintf("%s %s: raise %s, and restart the node", cmp.Or(j.subject, "validating a file"), used, limit))
 	}
-	return fmt.Errorf("%w: it %s: an operator can raise %s", ErrDied, used, limit)
+	return errmsg.Advise(&death{how: "it " + used}, remedy.Say("an operator can raise %s", limit))
+}
+
+// A death says how a child has ended. It wraps ErrDied.
+type death struct{ how, stderr string }
+
+// Error implements error.
+func (d *death) Error() string {
+	if d.stderr == "" {
+		return fmt.Sprintf("%v: %s", ErrDied, d.how)
+	}
+	return fmt.Sprintf("%v: %s: %s", ErrDied, d.how, d.stderr)
+}
+
+// Unwrap returns ErrDied.
+func (d *death) Unwrap() error { return ErrDied }
+
+// summary returns the cause without a stack trace.
+func (d *death) summary() string {
+	if first, _, _ := strings.Cut(d.stderr, "\n"); first != "" {
+		return d.how + ": " + first
+	}
+	return d.how
 }
 
 // A signalError says that a signal has ended a child that was within its limits.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/validate"
 	"symkeep/node/nodetest/childtest"
@@ -31,7 +32,7 @@ func TestProcess(t *testing.T) {
 		{"kill", time.Minute, true, "killed"},
 		{"silent", time.Minute, true, "EOF"},
 		{"chatter", time.Minute, true, "more than 1 reports"},
-		{"hungry", time.Minute, true, "256 MiB of memory: an operator can raise --validator-memory"},
+		{"hungry", time.Minute, true, "256 MiB of memory; an operator can raise --validator-memory"},
 		{"hang", 300 * time.Millisecond, true, "timed out after 300ms"},
 		{"orphan", 300 * time.Millisecond, true, "timed out after 300ms"},
 		{"lost", time.Minute, false, "no such file"},
@@ -54,7 +55,7 @@ func TestProcess(t *testing.T) {
 			if took := time.Since(begun); fulltest.TooSlow(took, 15*time.Second) {
 				t.Errorf("run took %s", took)
 			}
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(errmsg.Line(err), tt.want)) {
 				t.Errorf("run of one that is %s = %v, want an error about %q", tt.behaviour, err, tt.want)
 			}
 			if errors.Is(err, ErrDied) != tt.died {
@@ -77,7 +78,7 @@ func TestMemoryAdviceInContainer(t *testing.T) {
 	var alarm string
 	r := Runner{Memory: 128 << 20, ContainerMemory: 256 << 20, OverMemory: func(text string) { alarm = text }}
 	err := r.memoryError(job{})
-	for _, text := range []string{alarm, err.Error()} {
+	for _, text := range []string{alarm, errmsg.Line(err)} {
 		if !strings.Contains(text, "256 MiB memory limit of the node's container") || strings.Contains(text, "--validator-memory") {
 			t.Errorf("advice = %q", text)
 		}

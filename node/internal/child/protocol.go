@@ -2,11 +2,11 @@ package child
 
 import (
 	"encoding/json"
-	"errors"
 	"io"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 )
@@ -62,7 +62,7 @@ type answerLine struct {
 }
 
 // errNoResult means that a lastAnswer lacks the result of its job, which a child of another version may not know.
-var errNoResult = errors.New("the child process sent no result: if the symkeep binary on this node was replaced, restart the node")
+var errNoResult = errmsg.New(nil, remedy.Say("if the symkeep binary on this node was replaced, restart the node"), "the child process sent no result")
 
 // A lastAnswer ends the answer of every job.
 type lastAnswer struct {

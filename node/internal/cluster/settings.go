@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -53,7 +52,7 @@ func BaseRevision(ctx context.Context, c Client, fsm *raftfsm.FSM, section catal
 func CheckRevision(fsm *raftfsm.FSM, base catalog.Revision) error {
 	current, err := fsm.Revision(base.Section())
 	if err == nil && current != base {
-		return fmt.Errorf("someone else has changed the %s settings in the meantime, so nothing was saved: %w", base.Section(), catalog.ErrOutdated)
+		return errmsg.Errorf(catalog.ErrOutdated, "someone else has changed the %s settings in the meantime, so nothing was saved", base.Section())
 	}
 	return err
 }

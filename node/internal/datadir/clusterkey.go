@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A KeyConfig has the flags of a node on which the cluster key depends.
@@ -51,9 +52,8 @@ func (c KeyConfig) Check() error {
 	if err != nil || key != nil || c.Insecure || c.Founds || !c.Secure && !c.Reachable() {
 		return err
 	}
-	return errmsg.Errorf(catalog.ErrInvalid, "this node needs the cluster key to join a cluster: "+
-		"copy security/cluster.key from a member's data directory and pass it with --cluster-key-file; if the cluster has no key, "+
-		"use --insecure-cluster; to create a new cluster, use --new-cluster")
+	return errmsg.New(catalog.ErrInvalid, remedy.Say("copy security/cluster.key from a member's data directory, and pass it with --cluster-key-file"),
+		"this node needs the cluster key to join a cluster (--new-cluster would create one, and --insecure-cluster join one without a key)")
 }
 
 // configuredKey returns the key that the configuration names, or nil if it names none.
@@ -103,7 +103,7 @@ func OpenKeys(c KeyConfig, n KeyUser, log *slog.Logger) (*nodeauth.Keys, *Confin
 	}
 	keys, err := nodeauth.Load(dir, n.ID, n.Cluster)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w; restore the file, or copy it from another member", err)
+		return nil, nil, errmsg.Advise(err, remedy.Say("restore the file, or copy it from another member"))
 	}
 	if err := keys.UpdateAuthorityFile(); err != nil { // a node with a full disk has to start
 		log.Warn("security/ca.crt is outdated and cannot be written: copy it from another node", "err", err)
@@ -181,8 +181,8 @@ func (c KeyConfig) checkMember(keys *nodeauth.Keys, log *slog.Logger) error {
 			log.Info("ignoring --insecure-cluster because this cluster has a key")
 		}
 	case c.Reachable() && !c.Insecure:
-		return errmsg.Errorf(catalog.ErrInvalid, "peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key: if other members have a key, copy it to %s; "+
-			"if not, start the node with --insecure-cluster, then run `symkeep cluster secure`", c.PeerAddr, c.GossipAddr, keys.Path())
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("if other members have a key, copy it to %s; if not, start the node with --insecure-cluster, then run `symkeep cluster secure`", keys.Path()),
+			"peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key", c.PeerAddr, c.GossipAddr)
 	case c.Secure || c.File != "" || c.Text != "":
 		log.Warn("ignoring --secure and --cluster-key-file because this node belongs to a cluster without a key: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())
 	case c.Reachable():

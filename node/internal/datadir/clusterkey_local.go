@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"symkeep/internal/auth/nodeauth"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 )
 
@@ -37,6 +38,17 @@ func (c *Confinement) path() string { return filepath.Join(filepath.Dir(c.keys.P
 // Applies reports whether other machines need a token, even if the API of the cluster is open.
 func (c *Confinement) Applies() bool {
 	return !c.insecure && (c.marked.Load() || !c.keys.Ring().Secure())
+}
+
+// NextStep says what an operator does next to end the confinement, in a cluster with a number of members.
+func (c *Confinement) NextStep(members int) remedy.Remedy {
+	switch {
+	case members <= 1:
+		return remedy.Say("restart the node with --secure")
+	case !c.keys.Ring().Secure():
+		return remedy.Say("run `symkeep cluster secure` on the machine of a member")
+	}
+	return remedy.Say("on the machine of a member, create tokens and run `symkeep cluster access --api token`")
 }
 
 // Update records whether the confinement has to outlast a new key. The node calls it at its start and when the catalog changes, but

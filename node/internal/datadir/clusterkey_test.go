@@ -11,6 +11,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/datadir"
 )
 
@@ -58,7 +59,7 @@ func TestFirstStart(t *testing.T) {
 		c.DataDir = filepath.Join(t.TempDir(), "data")
 		tt.edit(&c)
 		if err := c.Check(); err != nil {
-			if !errors.Is(err, catalog.ErrInvalid) || tt.says == "" || !strings.Contains(err.Error(), tt.says) {
+			if !errors.Is(err, catalog.ErrInvalid) || tt.says == "" || !strings.Contains(errmsg.Line(err), tt.says) {
 				t.Errorf("%s: Check = %v, want %q", tt.name, err, tt.says)
 			}
 			if _, err := os.Stat(c.DataDir); err == nil {
@@ -80,7 +81,7 @@ func openKeys(t *testing.T, c datadir.KeyConfig, member bool) (secure bool, log 
 	node := datadir.KeyUser{ID: "6f2b1c1e-54a8-4b7c-9d0e-3a5f7c9b1d2e", Cluster: func() catalog.ClusterID { return "" }, Member: member}
 	keys, _, err := datadir.OpenKeys(c, node, slog.New(slog.NewTextHandler(&out, nil)))
 	if err != nil {
-		return false, err.Error()
+		return false, errmsg.Line(err)
 	}
 	return keys.Ring().Secure(), out.String()
 }
@@ -153,4 +154,28 @@ func TestOutdatedAuthorityFile(t *testing.T) {
 			t.Errorf("%s: ca.crt after a start:\n%s\nwant:\n%s", name, got, want)
 		}
 	}
+}
+
+func TestNextStepOutOfConfinement(t *testing.T) {
+	c := datadir.KeyConfig{DataDir: t.TempDir(), HTTPAddr: "127.0.0.1:1", PeerAddr: "127.0.0.1:2", GossipAddr: "127.0.0.1:3"}
+	member := datadir.KeyUser{Cluster: func() catalog.ClusterID { return "" }, Member: true}
+	keys, confinement, err := datadir.OpenKeys(c, member, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantOnly := func(members int, want string) {
+		t.Helper()
+		got := confinement.NextStep(members).Text
+		for _, step := range []string{"--secure", "cluster secure", "cluster access"} {
+			if strings.Contains(got, step) != (step == want) {
+				t.Errorf("NextStep(%d) = %q, want only %q", members, got, want)
+			}
+		}
+	}
+	wantOnly(1, "--secure")
+	wantOnly(3, "cluster secure")
+	if err := keys.Change(nodeauth.Single(nodeauth.NewKey())); err != nil {
+		t.Fatal(err)
+	}
+	wantOnly(3, "cluster access")
 }

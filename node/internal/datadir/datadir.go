@@ -20,6 +20,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/acl"
 	"symkeep/internal/sys/durable"
 )
@@ -52,12 +53,14 @@ func Open(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, RestoringFile)); err == nil {
-		return nil, errmsg.Errorf(catalog.ErrConflict, "data directory %s contains an unfinished restore: run the same restore again, or empty the directory", dir)
+		return nil, errmsg.New(catalog.ErrConflict, remedy.Say("run the same restore again, or empty the directory"),
+			"data directory %s contains an unfinished restore", dir)
 	}
 	node, err := ReadNode(dir)
 	if errors.Is(err, catalog.ErrNotFound) {
 		if _, err := os.Stat(filepath.Join(dir, "fsm.db")); err == nil {
-			return nil, fmt.Errorf("data directory %s: contains fsm.db, but no node-id: restore the node-id file, or empty the directory and join again", dir)
+			return nil, errmsg.New(nil, remedy.Say("restore the node-id file, or empty the directory and join again"),
+				"data directory %s contains fsm.db, but no node-id", dir)
 		}
 		node = catalog.NodeID(uuid.NewV4().String())
 		err = writeLine(dir, nodeFile, string(node))
@@ -89,7 +92,7 @@ func OpenUsed(dir string) (*Identity, error) {
 func ReadNode(dir string) (catalog.NodeID, error) {
 	id, err := readID(dir, nodeFile)
 	if id == "" && err == nil {
-		err = errmsg.Errorf(catalog.ErrNotFound, "data directory %s: contains no node-id: set --data-dir to a node's data directory", dir)
+		err = errmsg.New(catalog.ErrNotFound, remedy.Say("set --data-dir to a node's data directory"), "data directory %s contains no node-id", dir)
 	}
 	return catalog.NodeID(id), err
 }
@@ -115,8 +118,8 @@ func Write(dir string, node catalog.NodeID, cluster catalog.ClusterID) error {
 // one already.
 func (id *Identity) SetCluster(c catalog.ClusterID) error {
 	if id.Cluster != "" && id.Cluster != c {
-		return errmsg.Errorf(catalog.ErrConflict, "data directory %s belongs to cluster %s, but the node was told to join %s: use another directory",
-			id.dir, id.Cluster, c)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("use another directory"),
+			"data directory %s belongs to cluster %s, but the node was told to join %s", id.dir, id.Cluster, c)
 	}
 	if err := writeLine(id.dir, clusterFile, string(c)); err != nil {
 		return err
@@ -158,8 +161,8 @@ func CheckDiverged(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errmsg.Errorf(catalog.ErrConflict, "data directory %s: its catalog differs from the cluster's catalog (%.500s): save a copy of the directory, then empty it and start the node with --join",
-		dir, strings.TrimSpace(string(b)))
+	return errmsg.New(catalog.ErrConflict, remedy.Say("save a copy of the directory, then empty it and start the node with --join"),
+		"the catalog in data directory %s differs from the cluster's catalog (%.500s)", dir, strings.TrimSpace(string(b)))
 }
 
 // readID returns the UUID in a file, empty if the file does not exist.
@@ -174,7 +177,7 @@ func readID(dir, name string) (string, error) {
 	}
 	u, err := uuid.Parse(strings.TrimSpace(string(b)))
 	if err != nil {
-		return "", fmt.Errorf("%s: %.80q is not a UUID: restore the file from a backup", path, b)
+		return "", errmsg.New(nil, remedy.Say("restore the file from a backup"), "%s: %.80q is not a UUID", path, b)
 	}
 	return u.String(), nil
 }

@@ -2,11 +2,13 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An owner is a Unix user and group.
@@ -34,7 +36,8 @@ func RestoreOwner(dataDir string) error {
 		return nil
 	}
 	if err := o.restore(dataDir); err != nil {
-		return fmt.Errorf("files in %s may belong to root, so run chown -R %d:%d on it before you start the node: %w", dataDir, o.uid, o.gid, err)
+		return errmsg.New(nil, remedy.Say("run chown -R %d:%d on it before you start the node", o.uid, o.gid),
+			"files in %s may belong to root: %w", dataDir, err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/yamlfile"
 	"symkeep/raftfsm"
 )
@@ -72,7 +73,7 @@ func parse(text string) (f file, lines yamlfile.Lines, err error) {
 		return f, nil, problemsError(problems)
 	}
 	if f == (file{}) {
-		return f, nil, errmsg.Errorf(catalog.ErrInvalid, "the file contains no settings; `symkeep settings show` prints a template")
+		return f, nil, errmsg.New(catalog.ErrInvalid, remedy.Say("`symkeep settings show` prints a template"), "the file contains no settings")
 	}
 	return f, lines, nil
 }
@@ -102,19 +103,11 @@ func (p *planner) ok(path string, err error) bool {
 	case errors.Is(err, catalog.ErrUnavailable), errors.Is(err, context.Canceled):
 		p.err = err
 	default:
-		for text := range strings.SplitSeq(message(err), "\n") {
+		for text := range strings.SplitSeq(errmsg.Line(err), "\n") {
 			p.problems = append(p.problems, yamlfile.Problem{Line: p.lines.Of(path), Text: text})
 		}
 	}
 	return false
-}
-
-var kindsOfError = strings.NewReplacer(": "+catalog.ErrInvalid.Error()+"\n", "\n", ": "+catalog.ErrConflict.Error()+"\n", "\n")
-
-// message returns the text of an error without the words that only say which kind it is.
-func message(err error) string {
-	text := kindsOfError.Replace(errmsg.Line(err) + "\n")
-	return strings.TrimPrefix(strings.TrimSpace(text), "settings: ")
 }
 
 // validate checks a part of the settings in the same way as the catalog does.
@@ -219,10 +212,11 @@ func (p *planner) checkTogether(ctx context.Context) {
 		p.Warnings = append(p.Warnings, render.RetentionPause(invalid))
 	}
 	if p.command.Bucket == nil && p.old.bucket.URL != "" && !p.old.bucket.Writable() {
-		p.Warnings = append(p.Warnings, "this cluster does not back up to its bucket until you run `symkeep bucket take-over`")
+		p.Warnings = append(p.Warnings, "this cluster does not back up to its backup location until you run `symkeep bucket take-over`")
 	}
 	if _, err := raftfsm.Encode(p.command); err != nil {
-		p.ok("", fmt.Errorf("the changes exceed the limit of %s for one step: apply them in parts", render.Size(raftfsm.MaxCommandBytes)))
+		p.ok("", errmsg.New(nil, remedy.Say("apply them in parts"),
+			"the changes exceed the limit of %s for one step", render.Size(raftfsm.MaxCommandBytes)))
 	}
 	p.err = cmp.Or(p.err, ctx.Err())
 }

@@ -37,7 +37,7 @@ func bucketEffects(old catalog.BucketSettings, c raftfsm.SetBucket) (effects []s
 	}
 	evictsSooner := old.KeepLocalMillis == 0 || next.KeepLocalMillis < old.KeepLocalMillis || c.Replace
 	if next.KeepLocalMillis > 0 && evictsSooner {
-		effects = append(effects, fmt.Sprintf("the nodes delete their replicas %s after a file's last push, so the bucket has its only copy", bucketSectionOf(next).KeepLocal))
+		effects = append(effects, fmt.Sprintf("the nodes delete their replicas %s after a file's last push, so the backup location has its only copy", bucketSectionOf(next).KeepLocal))
 	}
 	if next.AllowUnversioned && !old.AllowUnversioned {
 		effects = append(effects, "the bucket needs no versioning, so an accidental deletion there can destroy the only copy of a file")

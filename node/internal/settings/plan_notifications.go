@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/notifications"
 )
 
@@ -53,11 +55,12 @@ func (p *planner) checkAlarmReceivers() {
 	}
 	const problem = "nobody would be notified about alarms any more"
 	if len(p.old.MailTo) > 0 {
-		p.ok("mail", fmt.Errorf("%s: keep a recipient in the file, or first run `symkeep cluster mail set --to ''`", problem))
+		p.ok("mail", errmsg.New(nil, remedy.Say("keep a recipient in the file, or first run `symkeep cluster mail set --to ''`"), "%s", problem))
 	}
 	for _, rule := range p.old.NotifyRules {
 		if rule.WantsAlarms() {
-			p.ok("notifications", fmt.Errorf("%s: keep the rule %q with the event alarm in the file, or first run `symkeep notify remove %s`", problem, rule.Name, rule.Name))
+			p.ok("notifications", errmsg.New(nil, remedy.Say("keep the rule %q with the event alarm in the file, or first run `symkeep notify remove %s`", rule.Name, rule.Name),
+				"%s", problem))
 		}
 	}
 }

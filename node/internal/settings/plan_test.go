@@ -41,7 +41,7 @@ func TestFileErrors(t *testing.T) {
 			"pin-tags: ['[0-9]*']":                          "line 2: tag pattern",
 			"ignored-misses: ['*']":                         "line 2: pattern",
 			"bucket: {keep-local: all}":                     "line 2: bucket: the key url is missing",
-			"bucket: {url: '', keep-local: 30d}":            "line 2: keep-local needs a bucket",
+			"bucket: {url: '', keep-local: 30d}":            "line 2: keep-local needs a backup location",
 			"upstreams:\n- name: microsoft":                 "line 3: upstream microsoft would receive the names",
 			"upstreams:\n- {name: debian, url: ''}":         "line 3: url: the value is empty",
 			"upstreams:\n- {name: debian, secret: unknown}": "line 3: upstream debian: node n1 cannot read a secret",
@@ -349,12 +349,12 @@ func TestFileBucketEffects(t *testing.T) {
 		file := func(url, more string) string { return fmt.Sprintf("bucket: {url: '%s', %s}", url, more) }
 		const other = "s3://other/backup?endpoint=http://127.0.0.1:1"
 		f.wantEffect(file(machinetest.BucketURL, ""), "")
-		f.wantEffect(file(machinetest.BucketURL, "keep-local: 30d"), "the bucket has its only copy")
+		f.wantEffect(file(machinetest.BucketURL, "keep-local: 30d"), "the backup location has its only copy")
 		f.wantEffect(file(machinetest.BucketURL, "keep-local: 40d"), "")
-		f.wantEffect(file(machinetest.BucketURL, "keep-local: 20d"), "the bucket has its only copy")
+		f.wantEffect(file(machinetest.BucketURL, "keep-local: 20d"), "the backup location has its only copy")
 		f.wantEffect(file(machinetest.BucketURL, "keep-local: 20d, allow-unversioned: true"), "needs no versioning")
 		f.wantEffect(file(machinetest.BucketURL, "keep-local: 21d, allow-unversioned: true"), "")
-		f.wantEffect(file(other, "keep-local: 21d"), "the bucket has its only copy")
+		f.wantEffect(file(other, "keep-local: 21d"), "the backup location has its only copy")
 		f.wantEffect(file(other, ""), "")
 		f.wantEffect(file(machinetest.BucketURL, ""), "stop, and continue in")
 	})

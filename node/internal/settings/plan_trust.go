@@ -14,7 +14,9 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/tokens"
 	"symkeep/raftfsm"
 )
@@ -79,7 +81,7 @@ func trustRule(ctx context.Context, e trustEntry) (rule catalog.JobRule, err err
 	if e.PersonalTokens != "" {
 		limit, err := api.ParseLifetime(e.PersonalTokens)
 		if err != nil || limit == 0 {
-			return rule, errors.New("personal-tokens needs a maximum lifetime, such as 90d; omit the key to allow none")
+			return rule, errmsg.New(nil, remedy.Say("omit the key to allow none"), "personal-tokens needs a maximum lifetime, such as 90d")
 		}
 		r.PersonalTokenMillis = limit.Milliseconds()
 	}
@@ -135,8 +137,8 @@ func (p *planner) probeIssuers(ctx context.Context, rules []writtenRule) {
 func (p *planner) changeTrust(ctx context.Context) (effects []string) {
 	old, next := p.old.trust, p.next.trust
 	if tokens.LocksOut(access.CallerOf(ctx).Token, old, next) {
-		p.ok("trust", errors.New("this would remove or change the trust rule that you logged in with: add its replacement first, "+
-			"and remove the old rule after your next login, or run `symkeep cluster trust remove`"))
+		p.ok("trust", errmsg.New(nil, remedy.Say("add its replacement first, and remove the old rule after your next login, or run `symkeep cluster trust remove`"),
+			"this would remove or change the trust rule that you logged in with"))
 	}
 	for _, id := range byLabel(old) {
 		if _, stays := next[id]; !stays {

@@ -3,7 +3,6 @@ package settings
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,9 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/bytesize"
 	"symkeep/internal/validate"
 	"symkeep/node/internal/notifications"
@@ -23,7 +24,7 @@ import (
 
 func (p *planner) readAccess(ctx context.Context, section accessSection) {
 	if section.API == "" { // its default depends on the cluster key
-		p.ok("access", errors.New("access: the key api is missing: set it to token or open"))
+		p.ok("access", errmsg.New(nil, remedy.Say("set it to token or open"), "access: the key api is missing"))
 		return
 	}
 	from := p.old.Access
@@ -37,8 +38,8 @@ func (p *planner) readAccess(ctx context.Context, section accessSection) {
 	}
 	caller := access.CallerOf(ctx)
 	if next.API && caller.Token.Hash.IsZero() && !caller.OwnsDataDir {
-		p.ok("access.api", errors.New("access: you sent no token, so this would remove your own access: "+
-			"apply the file with an operator token, or run `symkeep cluster access --api token`"))
+		p.ok("access.api", errmsg.New(nil, remedy.Say("apply the file with an operator token, or run `symkeep cluster access --api token`"),
+			"access: you sent no token, so this would remove your own access"))
 	}
 	p.next.Access = next
 }

@@ -1,14 +1,15 @@
 package settings
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/notify"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 )
 
@@ -60,9 +61,8 @@ func storedWebhook(e notifyEntry, stored []catalog.NotifyRule) (string, error) {
 			return r.Webhook(), nil
 		}
 	}
-	return "", fmt.Errorf("%s stands for a stored URL, but the cluster has no rule %.64q with such a URL at this host: "+
-		"write the URL with %s in place of its secret part, add the secret to each node's --notify-secrets file, and name it with the key secret",
-		hiddenPath, e.Name, notify.SecretInURL)
+	return "", errmsg.New(nil, remedy.Say("write the URL with %s in place of its secret part, add the secret to each node's --notify-secrets file, and name it with the key secret", notify.SecretInURL),
+		"%s stands for a stored URL, but the cluster has no rule %.64q with such a URL at this host", hiddenPath, e.Name)
 }
 
 // origin returns the scheme, host and port of a URL.
@@ -96,6 +96,6 @@ func (use secretUse) check(old []secretUse, command string) error {
 	if !isInUse || slices.Contains(old, use) {
 		return nil
 	}
-	return fmt.Errorf("the secret %q is in use for another address, and a settings file never sends it to a new one (%s): "+
-		"name another secret, or make this change with `%s`", use.name, use.address, command)
+	return errmsg.New(nil, remedy.Say("name another secret, or make this change with `%s`", command),
+		"the secret %q is in use for another address, and a settings file never sends it to a new one (%s)", use.name, use.address)
 }

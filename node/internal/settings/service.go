@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/bucketbackup"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/packages/retention"
@@ -123,8 +124,8 @@ func (s *Service) ApplySettings(ctx context.Context, r api.SettingsRequest) (api
 // prepare makes the last checks of a plan that is about to be committed. The bucket comes last, because its test claims it.
 func (s *Service) prepare(ctx context.Context, p *plan, r api.SettingsRequest) (err error) {
 	if p.NeedConfirmation() && !r.Confirmed {
-		return errmsg.Errorf(catalog.ErrConflict, "nothing was changed, because the file has effects that need a confirmation: "+
-			"review them with `symkeep settings apply --dry-run`, and add --yes")
+		return errmsg.New(catalog.ErrConflict, remedy.Say("review them with `symkeep settings apply --dry-run`, and add --yes"),
+			"nothing was changed, because the file has effects that need a confirmation")
 	}
 	if p.command.Bucket == nil {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	protocol "symkeep/internal/upstream"
 	"symkeep/node/internal/serve/upstream"
@@ -130,7 +131,7 @@ func (f *fixture) refuses(file string, texts ...string) {
 	f.audited = ""
 	_, err := f.files.ApplySettings(f.context(), api.SettingsRequest{YAML: file, Confirmed: true})
 	isRefusal := errors.Is(err, catalog.ErrInvalid) || errors.Is(err, catalog.ErrConflict)
-	lacksText := slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(fmt.Sprint(err), text) })
+	lacksText := slices.ContainsFunc(texts, func(text string) bool { return err == nil || !strings.Contains(errmsg.Line(err), text) })
 	if !isRefusal || lacksText || f.revision() != before || f.audited != "" {
 		f.T.Errorf("apply of\n%s\n= %v, want no change and an error with %q", file, err, texts)
 	}

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -99,15 +100,16 @@ func (r *Registry) checkEffective(old, next catalog.Access) error {
 	if !hasGap(next) || hasGap(old) || r.localOnly() {
 		return nil
 	}
-	return errmsg.Errorf(catalog.ErrConflict, "access: a token for debuggers protects nothing while the API is open, because it serves the same files: "+
-		"use `--api token --debuggers token`, or `--api open --debuggers open`")
+	return errmsg.New(catalog.ErrConflict, remedy.Say("use `--api token --debuggers token`, or `--api open --debuggers open`"),
+		"a token for debuggers protects nothing while the API is open, because it serves the same files")
 }
 
 // checkOperator returns an error if no operator has a valid token.
 func (r *Registry) checkOperator() error {
 	tokens, err := r.cfg.Catalog.Tokens()
 	if err == nil && CountOperators(tokens, fault.Now()) == 0 {
-		err = errmsg.Errorf(catalog.ErrConflict, "access: no operator has a token, so this would lock everyone out; first create one with `symkeep token create --role operator LABEL`")
+		err = errmsg.New(catalog.ErrConflict, remedy.Say("first create one with `symkeep token create --role operator LABEL`"),
+			"no operator has a token, so this would lock everyone out")
 	}
 	return err
 }

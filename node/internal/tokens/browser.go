@@ -67,7 +67,7 @@ func (b Browsers) OpenSession(cookie string) (access.Session, error) {
 	return access.Session{}, errNoSuchSession
 }
 
-var errNoSuchSession = errmsg.Errorf(catalog.ErrNotFound, "session")
+var errNoSuchSession = errmsg.Errorf(catalog.ErrNotFound, "there is no such session")
 
 // hashesWith returns the hashes of the present and revoked tokens that begin with a prefix.
 func (r *Registry) hashesWith(prefix []byte) ([]catalog.Digest, error) {

@@ -1,9 +1,9 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"symkeep/internal/api"
@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // ExchangeToken returns a token for a CI job or a person if a rule allows it. The error wraps api.ErrRefused if no rule does, or if the
@@ -72,7 +73,8 @@ func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Gra
 	grant, refusal := oidc.Match(rules, issuer, claims)
 	switch {
 	case incomplete != nil && refusal != nil:
-		refusal = fmt.Errorf("%w; claims may be missing, because %v", refusal, incomplete)
+		advice := cmp.Or(errmsg.RemedyOf(incomplete), errmsg.RemedyOf(refusal))
+		refusal = errmsg.New(nil, advice, "%w; claims may be missing, because %v", refusal, incomplete)
 	case incomplete != nil:
 		r.cfg.Logger.Warn("login with incomplete claims", "issuer", issuer, "err", incomplete)
 	}
@@ -91,7 +93,7 @@ func (r *Registry) admit(ctx context.Context, issuer, token string) (catalog.Gra
 	}
 	*who.owner = who.owner.WithNames(claims.Names()...)
 	if err := r.reviewTokens(ctx, *who.owner, oidc.LostRules(rules, issuer, claims, incomplete != nil)); err != nil {
-		return catalog.Grant{}, who, errmsg.Errorf(catalog.ErrUnavailable, "cannot check your tokens; try again: %v", err)
+		return catalog.Grant{}, who, errmsg.New(catalog.ErrUnavailable, remedy.Say("try again"), "cannot check your tokens: %v", err)
 	}
 	return grant, who, refusal
 }

@@ -51,6 +51,15 @@ func (r *Registry) withRules(t catalog.Token) (catalog.Token, error) {
 	return t.WithRules(rules), err
 }
 
+// HasNoLogins reports whether the cluster has neither tokens nor trust rules.
+func (g *Gate) HasNoLogins() bool {
+	if g.cfg.Catalog.Counts().Tokens > 0 {
+		return false
+	}
+	rules, err := g.cfg.Catalog.JobRules()
+	return err == nil && len(rules) == 0
+}
+
 // Product returns the product of a package.
 func (g *Gate) Product(ctx context.Context, id catalog.PackageID) (string, error) {
 	p, err := g.FindPackage(ctx, id)

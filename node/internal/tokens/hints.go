@@ -7,7 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/spelling"
 )
 
@@ -31,7 +31,7 @@ func (r *Registry) hints(g catalog.Grant) api.LimitHints {
 		h.Notes = append(h.Notes, "anyone who knows a build ID can download the symbols of any product without a token; to require one, run `symkeep cluster access --debuggers token`")
 	}
 	if scope.LacksSystem() {
-		h.Notes = append(h.Notes, "stack traces also need system libraries; if you push them under the product name system, "+render.AdviceAddSystem.Text())
+		h.Notes = append(h.Notes, h.Advisories.Add("stack traces also need system libraries", remedy.AddSystem.With()))
 	}
 	var public, others []string
 	for _, u := range r.cfg.Catalog.Upstreams() {

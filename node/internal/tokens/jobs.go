@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 )
 
@@ -139,7 +140,7 @@ func (j *jobTokens) countNew() error {
 		j.minute, j.count = now, 0
 	}
 	if j.count >= jobTokensMinute {
-		return errmsg.Errorf(catalog.ErrUnavailable, "the limit of %d logins per minute has been reached; try again in a minute", j.count)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("try again in a minute"), "the limit of %d logins per minute has been reached", j.count)
 	}
 	j.count++
 	return nil

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -97,15 +98,17 @@ func (r *Registry) CreatePersonalToken(ctx context.Context, req api.PersonalToke
 func (a account) check(req api.PersonalTokenRequest, valid int) error {
 	switch {
 	case a.allowance.Lifetime == 0:
-		return errmsg.Errorf(api.ErrRefused, "you are not allowed to create tokens; an operator can allow it with `symkeep cluster trust add --personal-tokens`")
+		return errmsg.New(api.ErrRefused, remedy.Say("an operator can allow it with `symkeep cluster trust add --personal-tokens`"),
+			"you are not allowed to create tokens")
 	case req.Name == "":
-		return errmsg.Errorf(catalog.ErrInvalid, "the name is empty; say where you will use the token, such as laptop")
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("say where you will use the token, such as laptop"), "the name is empty")
 	case req.Lifetime > a.allowance.Lifetime.Milliseconds():
 		return errmsg.Errorf(catalog.ErrInvalid, "your tokens can be valid for at most %s", render.Duration(a.allowance.Lifetime))
 	case valid >= maxTokensOfPerson:
-		return errmsg.Errorf(catalog.ErrConflict, "you already have %d tokens; revoke one first", valid)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("revoke one first"), "you already have %d tokens", valid)
 	case a.others+valid >= maxPersonalTokens:
-		return errmsg.Errorf(catalog.ErrConflict, "the cluster has reached its limit of %d personal tokens; ask an operator to revoke unused ones", maxPersonalTokens)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("ask an operator to revoke unused ones"),
+			"the cluster has reached its limit of %d personal tokens", maxPersonalTokens)
 	}
 	return catalog.CheckText("name", req.Name, maxTokenName)
 }
@@ -138,7 +141,7 @@ func (r *Registry) revokeOwner(ctx context.Context, name string) (api.RevokeResp
 			}
 		}
 		if len(people) == 0 {
-			return api.RevokeResponse{}, errmsg.Errorf(catalog.ErrNotFound, "no token belongs to %.130q; see `symkeep token list`", name)
+			return api.RevokeResponse{}, errmsg.New(catalog.ErrNotFound, remedy.ListTokens.With(), "no token belongs to %.130q", name)
 		}
 		theirs := slices.DeleteFunc(slices.Clone(all), func(t catalog.Token) bool { return t.Owner == nil || !people[t.Owner.ID] })
 		if len(theirs) == 0 {

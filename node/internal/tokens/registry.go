@@ -84,7 +84,7 @@ func (r *Registry) Token(hash catalog.Digest) (catalog.Token, error) {
 		t, err = r.cfg.Catalog.Token(hash)
 	}
 	if err == nil && past.includes(t) {
-		return catalog.Token{}, errmsg.Errorf(catalog.ErrNotFound, "token")
+		return catalog.Token{}, errmsg.Errorf(catalog.ErrNotFound, "there is no such token")
 	}
 	if err == nil && !t.Expired(fault.Now()) {
 		r.uses.record(hash, fault.Now().UTC().Truncate(time.Second))

@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/auth/oidc"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -62,8 +63,8 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 		namesakes = othersWithLabel(rules, rule.Label, id)
 		isRepeated := rules[id].Label == rule.Label
 		if len(namesakes) > 0 && !req.Replace && !isRepeated {
-			return nil, errmsg.Errorf(catalog.ErrConflict, "a different trust rule (%s) already has the label %q, and would still admit its logins; "+
-				"add --replace to remove it, or choose another label to keep both", strings.Join(namesakes, ", "), rule.Label)
+			return nil, errmsg.New(catalog.ErrConflict, remedy.Say("add --replace to remove it, or choose another label to keep both"),
+				"a different trust rule (%s) already has the label %q, and would still admit its logins", strings.Join(namesakes, ", "), rule.Label)
 		}
 		return raftfsm.PutJobRule{ID: id, Rule: rule}, nil
 	})
@@ -76,7 +77,8 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	if req.Replace {
 		audit.Describe(ctx, "set the trust rule %s (%s)", rule.Label, id)
 		if err := r.removeReplaced(ctx, namesakes, &added.LimitHints); err != nil {
-			return api.JobRule{}, fmt.Errorf("trust rule %s was added, but the old rule may still be active; run the command again: %w", id, err)
+			return api.JobRule{}, errmsg.New(nil, remedy.Say("run the command again"),
+				"trust rule %s was added, but the old rule may still be active: %w", id, err)
 		}
 	}
 	current, err := r.cfg.Catalog.JobRules()
@@ -88,9 +90,10 @@ func (r *Registry) AddJobRule(ctx context.Context, req api.JobRule) (api.JobRule
 	}
 	added.Warnings = slices.Concat(added.Warnings, r.RuleWarnings(id, rule, current), revoked)
 	added.Warning = r.cfg.Catalog.Access().GrantBypass(rule.Grant)
-	if unreachable != "" {
-		added.Warning = strings.TrimSuffix(unreachable+"; "+added.Warning, "; ")
+	if unreachable != "" && added.Warning != "" {
+		unreachable += "; "
 	}
+	added.Warning = unreachable + added.Warning
 	return added, nil
 }
 
@@ -216,9 +219,10 @@ func findRule(rules map[string]catalog.JobRule, name string) (string, error) {
 	labelled := othersWithLabel(rules, name, "")
 	switch len(labelled) {
 	case 0:
-		return "", errmsg.Errorf(catalog.ErrNotFound, "trust rule %.64q: no rule has this ID or label; see `symkeep cluster trust list`", name)
+		return "", errmsg.New(catalog.ErrNotFound, remedy.Say("see `symkeep cluster trust list`"), "no trust rule has the ID or label %.64q", name)
 	case 1:
 		return labelled[0], nil
 	}
-	return "", errmsg.Errorf(catalog.ErrConflict, "%d trust rules have the label %.64q; specify one of their IDs: %s", len(labelled), name, strings.Join(labelled, ", "))
+	return "", errmsg.New(catalog.ErrConflict, remedy.Say("specify one of their IDs: %s", strings.Join(labelled, ", ")),
+		"%d trust rules have the label %.64q", len(labelled), name)
 }

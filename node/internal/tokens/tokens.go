@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/raftfsm"
 )
@@ -26,12 +27,12 @@ func (r *Registry) CreateToken(ctx context.Context, req api.TokenRequest) (api.T
 		return t, err
 	}
 	t.LimitHints = r.hints(grant)
-	t.Warnings = append(t.Warnings, r.labelWarnings(t.Token)...)
+	t.Warnings = append(t.Warnings, r.labelWarnings(t.Token, &t.Advisories)...)
 	return t, nil
 }
 
 // labelWarnings returns a warning if other valid tokens have the label of a new one, for example because a setup script ran twice.
-func (r *Registry) labelWarnings(created api.Token) []string {
+func (r *Registry) labelWarnings(created api.Token, parts *api.Advisories) []string {
 	all, err := r.cfg.Catalog.Tokens()
 	if err != nil { // the secret must still reach the caller
 		return []string{"cannot check whether the label is already in use: " + errmsg.Line(err)}
@@ -45,8 +46,8 @@ func (r *Registry) labelWarnings(created api.Token) []string {
 	if len(ids) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the label %q is already used by %s (%s); if the new token is a replacement, %s",
-		created.Label, render.Count(len(ids), "valid token"), render.FirstOf(ids, 5), render.AdviceRevoke.Text(strings.Join(ids[:min(len(ids), 5)], " ")))}
+	text := fmt.Sprintf("the label %q is already used by %s (%s)", created.Label, render.Count(len(ids), "valid token"), render.FirstOf(ids, 5))
+	return []string{parts.Add(text, remedy.RevokeOld.With(strings.Join(ids[:min(len(ids), 5)], " ")))}
 }
 
 // createToken gives t a secret, a creator and its timestamps, and stores it. With a lifetime of 0, it never expires.
@@ -63,7 +64,8 @@ func (r *Registry) createToken(ctx context.Context, t catalog.Token, lifetimeMil
 	t.Creator, t.Created = access.CallerOf(ctx).Origin.String(), now
 	switch {
 	case t.Label == "":
-		return api.TokenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "token: the label is empty; use a label that identifies who will use the token")
+		return api.TokenResponse{}, errmsg.New(catalog.ErrInvalid, remedy.Say("use one that identifies who will use the token"),
+			"the token needs a label")
 	case lifetimeMillis < 0 || lifetimeMillis > math.MaxInt64/int64(time.Millisecond):
 		return api.TokenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "token %q: lifetime of %d ms, expected 0 or more", t.Label, lifetimeMillis)
 	case lifetimeMillis > 0:
@@ -175,7 +177,8 @@ func (r *Registry) TokenScope(ctx context.Context, name string) (catalog.Scope, 
 	case err != nil:
 		return catalog.Scope{}, errmsg.Errorf(catalog.ErrInvalid, "%v", err)
 	case t.Expired(fault.Now()):
-		return catalog.Scope{}, errmsg.Errorf(catalog.ErrConflict, "token %s (%s) has expired and no longer grants any access; create a new one", t.ID(), t.Label)
+		return catalog.Scope{}, errmsg.New(catalog.ErrConflict, remedy.Say("create a new one"),
+			"token %s (%s) has expired and no longer grants any access", t.ID(), t.Label)
 	}
 	t, err = r.withRules(t)
 	if r.cfg.Catalog.Access().ClosesDebuggerSources() {
@@ -203,7 +206,7 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	}
 	switch len(valid) {
 	case 0:
-		return catalog.Token{}, errmsg.Errorf(catalog.ErrNotFound, "token %.130q: no token has this ID or label; see `symkeep token list`", name)
+		return catalog.Token{}, errmsg.New(catalog.ErrNotFound, remedy.ListTokens.With(), "no token has the ID or label %.130q", name)
 	case 1:
 		return valid[0], nil
 	}
@@ -211,7 +214,8 @@ func tokenNamed(all []catalog.Token, name string, now time.Time) (catalog.Token,
 	for _, t := range valid[:min(len(valid), 5)] {
 		ids = append(ids, t.ID())
 	}
-	return catalog.Token{}, errmsg.Errorf(catalog.ErrConflict, "token %q: %d tokens have this label; specify an ID, such as %s", name, len(valid), strings.Join(ids, ", "))
+	return catalog.Token{}, errmsg.New(catalog.ErrConflict, remedy.Say("specify an ID, such as %s", strings.Join(ids, ", ")),
+		"%d tokens have the label %q", len(valid), name)
 }
 
 // CountOperators counts the valid tokens of operators.

@@ -20,7 +20,7 @@ var ErrMiscounted error = miscounted{}
 type miscounted struct{}
 
 // Error implements error.
-func (miscounted) Error() string { return "the catalog's counters are wrong" }
+func (miscounted) Error() string { return catalog.MiscountedText }
 
 // Unwrap returns the kind.
 func (miscounted) Unwrap() error { return schema.ErrDamaged }

@@ -3,9 +3,10 @@ package mapping
 
 import (
 	"errors"
-	"fmt"
 	"syscall"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/addrspace"
 )
 
@@ -20,7 +21,8 @@ func Size() int { return int(min(mmapSize, addrspace.Limit()/8)) }
 // Explain adds the remedy to an error of a mapping that exceeds the limit of address space.
 func Explain(err error) error {
 	if limit := addrspace.Limit(); limit != addrspace.Unlimited && errors.Is(err, syscall.ENOMEM) {
-		return fmt.Errorf("%w: the address space is limited to %d MiB, but a node needs 4 GiB plus twice the size of its catalog; raise ulimit -v or LimitAS", err, limit>>20)
+		return errmsg.New(nil, remedy.Say("raise ulimit -v or LimitAS"),
+			"%w: the address space is limited to %d MiB, but a node needs 4 GiB plus twice the size of its catalog", err, limit>>20)
 	}
 	return err
 }

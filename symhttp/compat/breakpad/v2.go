@@ -16,6 +16,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )
@@ -52,7 +53,7 @@ func keyOf(grant string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]by
 func (h handlers) put(rq *symhttp.Request, product string) error {
 	key := rq.Args[1]
 	if keyOf(rq.Query("key")) != key {
-		return errmsg.Errorf(api.ErrRefused, "invalid upload URL: use the URL returned by uploads:create, including its query string")
+		return errmsg.New(api.ErrRefused, remedy.Say("use the URL returned by uploads:create, including its query string"), "invalid upload URL")
 	}
 	p, err := h.find(rq, product, key)
 	if err != nil {
@@ -101,7 +102,7 @@ func (h handlers) find(rq *symhttp.Request, product, key string) (catalog.Packag
 	defer cancel()
 	p, err := h.node.FindUpload(ctx, product, key)
 	if errors.Is(err, catalog.ErrNotFound) || p.State == catalog.StateExpired {
-		err = errmsg.Errorf(catalog.ErrNotFound, "the upload has expired or was never started: upload the file again")
+		err = errmsg.New(catalog.ErrNotFound, remedy.Say("upload the file again"), "the upload has expired or was never started")
 	}
 	return p, err
 }

@@ -16,7 +16,7 @@ func TestHeadOfAnswer(t *testing.T) {
 	text := "Café\r\nX-Other: 1\x00" + strings.Repeat("é", 5000)
 	var rc fasthttp.RequestCtx
 	warn(&rc, slices.Repeat([]string{text}, 20)...)
-	failed(&rc, &api.Error{Status: http.StatusConflict, Message: text})
+	failed(&rc, &api.Error{Status: http.StatusConflict, Text: text})
 	head := rc.Response.Header.String()
 	if !strings.HasPrefix(head, `HTTP/1.1 400 Caf\u00e9`) || strings.Contains(head, "\nX-Other") || !strings.Contains(head, "18 more finding codes") || len(head) > 3700 {
 		t.Errorf("head of %d bytes = %s", len(head), head)

@@ -18,6 +18,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/sys/textfile"
 )
@@ -48,9 +49,10 @@ func findSpec(ctx context.Context, archive *io.SectionReader) (spec, error) {
 	})
 	switch {
 	case err == nil:
-		return spec{}, errmsg.Errorf(catalog.ErrInvalid, "the package has no .nuspec file in its root directory: create the package with `dotnet pack`")
+		return spec{}, errmsg.New(catalog.ErrInvalid, remedy.Say("create the package with `dotnet pack`"),
+			"the package has no .nuspec file in its root directory")
 	case container.Faulty(err):
-		return spec{}, errmsg.Errorf(catalog.ErrInvalid, "cannot read the package: rebuild it: %v", err)
+		return spec{}, errmsg.New(catalog.ErrInvalid, remedy.Say("rebuild it"), "cannot read the package: %v", err)
 	case !errors.Is(err, found):
 		return spec{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -59,7 +60,7 @@ func TestBadSpecs(t *testing.T) {
 		document("utf-8", "&entity;", "1.0"):   "XML syntax error",
 		strings.Repeat("<package>", maxSpec/9): "levels deep",
 	} {
-		if got, err := parseSpec([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := parseSpec([]byte(text)); err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("parseSpec(%.300q) = %q, %v, want an error with %q", text, got, err, want)
 		}
 	}

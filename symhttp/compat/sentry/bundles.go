@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/sourcebundle"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -50,8 +51,8 @@ func (bs *bundles) count(source string, size int64) error {
 		bs.bytes += size
 	}
 	if len(bs.paths) > catalog.MaxSourceFiles || bs.bytes > catalog.MaxSourceBytes {
-		return errmsg.Errorf(catalog.ErrInvalid, "the upload contains at least %d source files (%d bytes), but a package is limited to %d (%d bytes): upload fewer files at once",
-			len(bs.paths), bs.bytes, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes))
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("upload fewer files at once"),
+			"the upload contains at least %d source files (%d bytes), but a package is limited to %d (%d bytes)", len(bs.paths), bs.bytes, catalog.MaxSourceFiles, int64(catalog.MaxSourceBytes))
 	}
 	return nil
 }
@@ -75,8 +76,8 @@ func (bs *bundles) addDebugFiles(ctx context.Context, product string, added map[
 	if len(added) > 0 || len(bs.all) == 0 {
 		return nil
 	}
-	return bundleError(bs.all[0].Name, errmsg.Errorf(catalog.ErrInvalid, "product %q has no debug file with ID %.50q, so debuggers could not find these sources: "+
-		"upload the debug file too (MSBuild: SentryUploadSymbols=true)", product, bs.all[0].debugID))
+	return bundleError(bs.all[0].Name, errmsg.New(catalog.ErrInvalid, remedy.Say("upload the debug file too (MSBuild: SentryUploadSymbols=true)"),
+		"product %q has no debug file with ID %.50q, so debuggers could not find these sources", product, bs.all[0].debugID))
 }
 
 // parseDebugID parses a GUID with hyphens. A hyphen and the age follow, unless the age is 0.

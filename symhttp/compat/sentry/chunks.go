@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )
@@ -118,7 +119,8 @@ func (v verifier) Read(p []byte) (int, error) {
 	v.hash.Write(p[:n])
 	if errors.Is(err, io.EOF) {
 		if got := upload.SHA1(v.hash.Sum(nil)); got != v.want {
-			return n, errmsg.Errorf(catalog.ErrInvalid, "the data has SHA-1 %s, expected %s: the file changed or was corrupted in transit, so upload it again", got, v.want)
+			return n, errmsg.New(catalog.ErrInvalid, remedy.Say("upload it again"),
+				"the file changed or was corrupted in transit: the data has SHA-1 %s, expected %s", got, v.want)
 		}
 	}
 	return n, err

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 )
 
@@ -55,7 +56,7 @@ func parseList(body []byte) (list, error) {
 			return nil, errmsg.Errorf(catalog.ErrInvalid, "file %d in the request: %v", len(files)+1, err)
 		}
 		if chunks += len(f.Chunks); chunks > upload.MaxChunks {
-			return nil, errmsg.Errorf(catalog.ErrInvalid, "more than %d chunks: upload fewer files at once", upload.MaxChunks)
+			return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("upload fewer files at once"), "more than %d chunks", upload.MaxChunks)
 		}
 		files = append(files, f)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/symid"
 )
 
@@ -58,7 +59,7 @@ func TestBadList(t *testing.T) {
 		{"{" + chunks("a", 8193) + "}", "expected 1 to 8192"},
 		{"{" + strings.Repeat(chunks("a", 8000)+",", 7) + entry("a", "a") + "}", "more than 50000 chunks"},
 	} {
-		if _, err := parseList([]byte(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
+		if _, err := parseList([]byte(tt.body)); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("parseList(%.80q) = %v, want ErrInvalid with %q", tt.body, err, tt.want)
 		}
 	}
@@ -120,7 +121,7 @@ func TestPutChunk(t *testing.T) {
 		{"file_gzip", gzipped("a")[:14], "unexpected EOF"},
 		{"file_gzip", gzipped(strings.Repeat("a", upload.ChunkSize+1)), "maximum chunk size"},
 	} {
-		if err := put(t, tt.field, tt.content, "a"); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), tt.want) {
+		if err := put(t, tt.field, tt.content, "a"); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("putChunk(%s, %.20q) = %v, want ErrInvalid with %q", tt.field, tt.content, err, tt.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"symkeep/internal/api/upload"
 	"symkeep/internal/files/container"
+	"symkeep/internal/render/remedy"
 	"symkeep/symhttp"
 	"symkeep/symhttp/compat"
 )
@@ -58,7 +59,8 @@ func checkMappings(ctx context.Context, archive *io.SectionReader) error {
 		if strings.HasPrefix(m.Path, "proguard/") {
 			return nil
 		}
-		return symhttp.Refuse(http.StatusBadRequest, "file %q is not a ProGuard mapping: upload it with `sentry-cli debug-files upload`", symhttp.Clip(m.Path))
+		return symhttp.RefuseWith(http.StatusBadRequest, remedy.Say("upload it with `sentry-cli debug-files upload`"),
+			"file %q is not a ProGuard mapping", symhttp.Clip(m.Path))
 	}))
 }
 

@@ -6,11 +6,12 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 )
 
@@ -119,7 +120,8 @@ func (s *Stream) connect() error {
 	return own
 }
 
-var errSilentBucket = fmt.Errorf("no response within %s, although another node can reach the bucket: check the firewall: %w", nextRouteDelay, bucket.ErrUnavailable)
+var errSilentBucket = errmsg.New(bucket.ErrUnavailable, remedy.Say("check the firewall"),
+	"no response within %s, although another node can reach the bucket", nextRouteDelay)
 
 // A routeResult is an error, or a connection whose first byte has arrived.
 type routeResult struct {

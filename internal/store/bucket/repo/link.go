@@ -17,6 +17,7 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 )
 
@@ -28,7 +29,7 @@ type Catalog interface {
 }
 
 // ErrNoBucket says that the cluster has no bucket.
-var ErrNoBucket = errmsg.Errorf(catalog.ErrConflict, "no bucket is configured: run `symkeep bucket set URL`")
+var ErrNoBucket = errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep bucket set URL`"), "no backup location is configured")
 
 // A Link follows the bucket of the catalog.
 type Link struct {

@@ -10,6 +10,8 @@ import (
 	"io"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 )
 
@@ -71,8 +73,8 @@ func parseLink(key string, data []byte) (catalog.ChainLink, error) {
 	var l catalog.ChainLink
 	err := json.Unmarshal(data, &l)
 	if l.Layout > catalog.ChainLayout {
-		return catalog.ChainLink{}, problem{bucket.ErrRefused,
-			fmt.Sprintf("the bucket uses layout %d, but this version supports layouts up to %d: use a newer version of symkeep", l.Layout, catalog.ChainLayout)}
+		return catalog.ChainLink{}, errmsg.New(bucket.ErrRefused, remedy.Say("use a newer version of symkeep"),
+			"the backup location uses layout %d, but this version supports layouts up to %d", l.Layout, catalog.ChainLayout)
 	}
 	validNumber := l.Number > 0 && (key == HeadKey || key == linkKey(l.Number))
 	validKeys := isCatalog(l.Key) && (l.Previous == "" || isCatalog(l.Previous))

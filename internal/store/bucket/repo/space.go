@@ -5,10 +5,11 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/sys/sleep"
 )
@@ -131,17 +132,17 @@ func (l *Link) AdmitCatalog(ctx context.Context, s *Store, size int64) error {
 	}
 	sp, err := l.Measure(ctx, s)
 	if err == nil && sp.Size > 0 && float64(sp.Free-size) < raftShare*float64(sp.Size) {
-		return problem{bucket.ErrRefused, l.errFull(s).Error()}
+		return errmsg.Errorf(bucket.ErrRefused, "%v", l.errFull(s))
 	}
 	return err
 }
 
 func (l *Link) errFull(s *Store) error {
 	if l.Catalog.Bucket().SameDisk {
-		return problem{bucket.ErrFull, fmt.Sprintf("%s is on the same disk as a node's data, and the remaining space is kept for pushes: "+
-			"move the backup to another disk, or remove old builds with `symkeep package purge`", s.URL())}
+		return errmsg.New(bucket.ErrFull, remedy.Say("move the backup to another disk, or remove old builds with `symkeep package purge`"),
+			"%s is on the same disk as a node's data, and the remaining space is kept for pushes", s.URL())
 	}
-	return problem{bucket.ErrFull, fmt.Sprintf("%s is full, so new files are not backed up: %s", s.URL(), bucket.FullAdvice)}
+	return errmsg.New(bucket.ErrFull, remedy.Say(bucket.FullAdvice), "%s is full, so new files are not backed up", s.URL())
 }
 
 // CreateBallast writes the ballast of a directory, unless it exists. Other programs can't take that room, unlike the reserve.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/bucket"
 	"symkeep/internal/store/cab"
 )
@@ -19,10 +21,11 @@ import (
 const OwnerValid = time.Second
 
 // ErrNotOwner says that this cluster must not change the bucket.
-var ErrNotOwner = errors.New("if this cluster should write to the bucket, run `symkeep bucket take-over`")
+var ErrNotOwner = errmsg.New(nil, remedy.Say("if this cluster should write there, run `symkeep bucket take-over`"), "this cluster does not own the backup location")
 
 // ErrNoOwner says that the bucket has lost its owner, and so perhaps everything else.
-var ErrNoOwner = fmt.Errorf("the object %q is missing or unreadable: first check the storage server's disk and the bucket's lifecycle rules; %w", catalog.OwnerKey, ErrNotOwner)
+var ErrNoOwner = errmsg.New(ErrNotOwner, remedy.Say("check the storage server's disk and the lifecycle rules, then run `symkeep bucket take-over` if this cluster should write there"),
+	"the object %q is missing or unreadable", catalog.OwnerKey)
 
 // ErrOtherOwner says that the bucket names another cluster as its owner. It wraps ErrNotOwner.
 var ErrOtherOwner = fmt.Errorf("%w", ErrNotOwner)
@@ -114,7 +117,7 @@ func (s *Store) CheckID(ctx context.Context) error {
 	case isCorruptID(string(owner), string(s.catalog.ClusterID())):
 		return ErrNoOwner
 	}
-	return fmt.Errorf("the bucket belongs to cluster %q: %w", owner, ErrOtherOwner)
+	return errmsg.Errorf(ErrOtherOwner, "the backup location belongs to cluster %q", owner)
 }
 
 // isCorruptID reports whether found is binary garbage, or the ID own after truncation or with one changed byte. Cluster IDs are

@@ -202,10 +202,22 @@ func Read(ctx context.Context, b *bucket.Bucket, key string, parse func(r io.Rea
 	defer body.Close()
 	d := &download{body: body}
 	if err := parse(d, size); err != nil {
-		return fmt.Errorf("%s: %w", key, cmp.Or(d.err, err))
+		return &ContentError{key, cmp.Or(d.err, err)}
 	}
 	return nil
 }
+
+// A ContentError says why a backup that exists could not be read.
+type ContentError struct {
+	Key string
+	Err error
+}
+
+// Error implements error.
+func (e *ContentError) Error() string { return e.Key + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *ContentError) Unwrap() error { return e.Err }
 
 type download struct {
 	body io.Reader

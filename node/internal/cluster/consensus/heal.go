@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/leader"
 )
@@ -55,5 +57,6 @@ func (c *Instance) CheckRestores(restores int, index uint64) error {
 		c.log.Warn("this node keeps falling behind the Raft log, check its disk and network", "times", restores, "index", index)
 		return nil
 	}
-	return fmt.Errorf("the node installed %d snapshots in a row, but applied nothing after log index %d: restart the node; if that does not help, empty its data directory and start it with --join", restores, index)
+	return errmsg.New(nil, remedy.Say("restart the node; if that does not help, empty its data directory and start it with --join"),
+		"the node installed %d snapshots in a row, but applied nothing after log index %d", restores, index)
 }

@@ -3,12 +3,13 @@ package duties
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/gossip"
@@ -182,7 +183,8 @@ func (f *Fitness) Unfit() error {
 func (f *Fitness) RunTransferWatch(ctx context.Context) error {
 	for sleep.For(ctx, tickEvery) {
 		if stuck := f.Leader.HandOverStuck(); stuck > transferStuck {
-			err := fmt.Errorf("a leadership transfer has been stuck for %s, which blocks all changes; restart the node", stuck.Round(time.Second))
+			err := errmsg.New(nil, remedy.Say("restart the node"),
+				"a leadership transfer has been stuck for %s, which blocks all changes", stuck.Round(time.Second))
 			f.Alarms.FailWith(catalog.AlarmStuck, err)
 			return nil
 		}

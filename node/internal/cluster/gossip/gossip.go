@@ -28,6 +28,8 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Config of a Gossip.
@@ -142,7 +144,8 @@ func memberlistConfig(cfg Config, t *table) (*memberlist.Config, error) {
 	if ip := cfg.Advertise.Addr(); ip.IsValid() {
 		advertise = ip.String()
 	} else if bind.IsUnspecified() {
-		return nil, fmt.Errorf("bind address %q is a wildcard: set --advertise to the address that other hosts use to reach this node", cfg.BindAddr)
+		return nil, errmsg.New(nil, remedy.Say("set --advertise to the address that other hosts use to reach this node"),
+			"bind address %q is a wildcard", cfg.BindAddr)
 	}
 	mc := memberlist.DefaultLANConfig()
 	mc.Name = string(cfg.Self.NodeID)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/gossip/gossiptest"
@@ -250,7 +251,7 @@ func TestAddresses(t *testing.T) {
 		if err == nil {
 			g.Close()
 		}
-		if err == nil || !strings.Contains(err.Error(), tt.want) {
+		if err == nil || !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("New on %q: error = %v, want one about %q", tt.bind, err, tt.want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/internal/cluster/gossip"
 )
@@ -47,7 +48,7 @@ func TestSecure(t *testing.T) {
 			c := start(t, gossip.Config{Self: self(clusterA, nodeC), Keys: keys})
 			begun := time.Now()
 			_, err := c.Join(t.Context(), []string{a.Addr()})
-			if err == nil || !strings.Contains(err.Error(), "--cluster-key-file") {
+			if err == nil || !strings.Contains(errmsg.Line(err), "--cluster-key-file") {
 				t.Errorf("Join with %s: error = %v, want one that names --cluster-key-file", name, err)
 			}
 			if took := time.Since(begun); took > 2*time.Second {

@@ -18,6 +18,7 @@ import (
 
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 // Sockets are the TCP listener and the UDP socket of a node, which have the same port.
@@ -111,7 +112,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 		return nil, err
 	}
 	if conn, err = t.keys.Dial(ctx, conn, catalog.NodeID(a.Name)); err != nil {
-		return nil, err
+		return nil, errors.New(errmsg.Line(err)) // memberlist passes on only the text
 	}
 	return &checkedConn{Conn: conn}, nil
 }
@@ -208,7 +209,7 @@ func (c *checkedConn) Read(p []byte) (int, error) {
 // map with one text. A node without a key shows it as the reason why it cannot join.
 func refusal(err error) []byte {
 	const oneEntry, fiveBytes, text16 = 0x81, 0xa5, 0xda
-	text := err.Error()
+	text := errmsg.Line(err)
 	b := append([]byte{errMsg, oneEntry, fiveBytes}, "Error"...)
 	b = binary.BigEndian.AppendUint16(append(b, text16), uint16(len(text)))
 	return append(b, text...)

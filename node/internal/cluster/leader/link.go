@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -21,7 +20,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/suspend"
 	"symkeep/node/internal/cluster"
@@ -49,9 +48,10 @@ const (
 
 var (
 	// ErrNoCluster is the error of a node that has never been in a cluster.
-	ErrNoCluster = errmsg.Errorf(catalog.ErrUnavailable, "this node does not belong to a cluster yet: start it with --join, or run `symkeep cluster join`")
+	ErrNoCluster = errmsg.New(catalog.ErrUnavailable, remedy.Say("start it with --join, or run `symkeep cluster join`"),
+		"this node does not belong to a cluster yet")
 	// ErrNoLeader is the error of a node that does not know a leader now.
-	ErrNoLeader = errmsg.Errorf(catalog.ErrUnavailable, "no leader is known: start a majority of the voters (%s)", render.AdviceFindDown.Text())
+	ErrNoLeader = errmsg.New(catalog.ErrUnavailable, remedy.StartMajority.With(), "no leader is known")
 )
 
 // A Config has the parts of the node that a Link needs.
@@ -145,7 +145,7 @@ func (l *Link) Ready() (*raft.Raft, error) {
 }
 
 func (l *Link) notLeader(why string) error {
-	return fmt.Errorf("node %s %s: %w", l.cfg.Name, why, api.ErrNotLeader)
+	return errmsg.Errorf(api.ErrNotLeader, "node %s %s", l.cfg.Name, why)
 }
 
 // AskOnce calls local if this node leads, and otherwise remote with the address of the leader. The context of remote ends
@@ -255,8 +255,8 @@ func (l *Link) leaderLost() error {
 	}
 	_, id := r.LeaderWithID()
 	if leader := catalog.NodeID(id); l.Health().Lost(leader) {
-		return errmsg.Errorf(catalog.ErrUnavailable, "node %s cannot reach the peer port of the leader %s: use another node, and check the firewall and the network",
-			l.cfg.Name, l.NameOf(leader))
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("use another node, and check the firewall and the network"),
+			"node %s cannot reach the peer port of the leader %s", l.cfg.Name, l.NameOf(leader))
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func (l *Link) append(cmd raftfsm.Command, b []byte) (res raftfsm.Result, err er
 	l.stuck.record(f.Error())
 	switch err := f.Error(); {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		return res, fmt.Errorf("%v: %w", err, api.ErrNotLeader)
+		return res, errmsg.Errorf(api.ErrNotLeader, "%v", err)
 	case err != nil:
 		return res, errmsg.Errorf(catalog.ErrUnavailable, "raft: %v", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"symkeep/internal/errmsg"
 )
 
 func TestParseAdvertisement(t *testing.T) {
@@ -22,8 +24,8 @@ func TestParseAdvertisement(t *testing.T) {
 		{"[::1]", Advertisement{Host: "::1"}, ""},
 		{"sym1:30480,30481,30482", Advertisement{"sym1", "30480", "30481", "30482"}, ""},
 		{"[fd00:9::1]:30480,30481,30482", Advertisement{"fd00:9::1", "30480", "30481", "30482"}, ""},
-		{"sym1:8480", Advertisement{}, "only the host: sym1. "},
-		{"sym1:", Advertisement{}, "only the host: sym1. "},
+		{"sym1:8480", Advertisement{}, "only the host, sym1, "},
+		{"sym1:", Advertisement{}, "only the host, sym1, "},
 		{"[::1]:8480", Advertisement{}, "[::1]:8480,8481,8482"},
 		{"sym1:1,2,70000", Advertisement{}, "list all three"},
 		{"sym1:0,1,2", Advertisement{}, "list all three"},
@@ -42,7 +44,7 @@ func TestParseAdvertisement(t *testing.T) {
 		{"]", Advertisement{}, "advertise"},
 	} {
 		a, err := ParseAdvertisement(tt.text)
-		if tt.says == "" && (err != nil || a != tt.want) || tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)) {
+		if tt.says == "" && (err != nil || a != tt.want) || tt.says != "" && (err == nil || !strings.Contains(errmsg.Line(err), tt.says)) {
 			t.Errorf("ParseAdvertisement(%q) = %+v, %v, want %+v, %q", tt.text, a, err, tt.want, tt.says)
 		}
 	}

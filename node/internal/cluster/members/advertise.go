@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // An Advertisement is the host at which others reach a node, as the operator has configured it.
@@ -25,14 +27,14 @@ func ParseAdvertisement(text string) (a Advertisement, err error) {
 		return a, nil
 	}
 	if u, err := url.Parse(given); err == nil && strings.Contains(given, "://") {
-		return a, fmt.Errorf("advertise %q is a URL; specify only the host: %s", text, u.Hostname())
+		return a, errmsg.New(nil, remedy.Say("specify only the host: %s", u.Hostname()), "advertise %q is a URL", text)
 	}
 	host, ports, mapped := cutPorts(given)
 	if mapped {
 		p := strings.Split(ports, ",")
 		if len(p) != 3 || !isPort(p[0]) || !isPort(p[1]) || !isPort(p[2]) {
-			return a, fmt.Errorf("advertise %q includes a port; specify only the host: %s. The ports are taken from --http-addr, "+
-				"--peer-addr and --gossip-addr; if a port mapping changes them, list all three in that order: %s:8480,8481,8482", text, host, bracketed(host))
+			return a, errmsg.New(nil, remedy.Say("specify only the host, %s, or list all three ports of a port mapping in that order, as in %s:8480,8481,8482", host, bracketed(host)),
+				"advertise %q includes a port, but the ports are taken from --http-addr, --peer-addr and --gossip-addr", text)
 		}
 		a.HTTP, a.Peer, a.Gossip = p[0], p[1], p[2]
 	}
@@ -72,9 +74,11 @@ func checkHost(text, host string) error {
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case err == nil && (ip.Zone() != "" || ip.IsLinkLocalUnicast()):
-		return fmt.Errorf("advertise %q is a link-local address, which other hosts can only use with an interface name; use a hostname or a different address", text)
+		return errmsg.New(nil, remedy.Say("use a hostname or a different address"),
+			"advertise %q is a link-local address, which other hosts can only use with an interface name", text)
 	case err == nil && !ip.IsGlobalUnicast() && !ip.IsLoopback():
-		return fmt.Errorf("advertise %q does not identify a single host; use the hostname or IP address that other hosts use to reach this node", text)
+		return errmsg.New(nil, remedy.Say("use the hostname or IP address that other hosts use to reach this node"),
+			"advertise %q does not identify a single host", text)
 	case err == nil:
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/livepeers"
 	"symkeep/raftfsm"
@@ -53,7 +54,7 @@ func (d *Directory) Named(name string) (catalog.Member, error) {
 			return m, nil
 		}
 	}
-	return catalog.Member{}, errmsg.Errorf(catalog.ErrNotFound, "member %q: no such member; `symkeep cluster status` lists all members", name)
+	return catalog.Member{}, errmsg.New(catalog.ErrNotFound, remedy.Say("`symkeep cluster status` lists all members"), "there is no member %q", name)
 }
 
 // NameOf returns the name of a member, or the id if that member was removed.

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // A copyCount counts the blobs on some members, and the blobs that need the copies there.
@@ -108,8 +109,8 @@ func (s *Service) checkCopiesWithout(ctx context.Context, m catalog.Member) erro
 	if m.Draining {
 		do = "wait until `symkeep cluster status` shows its drain as finished"
 	}
-	return errmsg.Errorf(catalog.ErrConflict, "member %s: removing it would leave %d blobs (%d bytes) with fewer than %d replicas on the remaining live members; %s",
-		m.Name, h.needed, h.neededBytes, h.want, do)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("%s", do),
+		"removing member %s would leave %d blobs (%d bytes) with fewer than %d replicas on the remaining live members", m.Name, h.needed, h.neededBytes, h.want)
 }
 
 // checkLastCopies returns an error if a dead member has the only copy of a blob.
@@ -118,8 +119,8 @@ func (s *Service) checkLastCopies(ctx context.Context, m catalog.Member) error {
 	if err != nil || h.onlyBlobs == 0 {
 		return err
 	}
-	return errmsg.Errorf(catalog.ErrConflict, "member %s is dead, and %d of its blobs (%d bytes) have no replica on a running member: start it and wait until they are replicated, or use --force and lose them",
-		m.Name, h.onlyBlobs, h.onlyBytes)
+	return errmsg.New(catalog.ErrConflict, remedy.Say("start it and wait until they are replicated, or use --force and lose them"),
+		"member %s is dead, and %d of its blobs (%d bytes) have no replica on a running member", m.Name, h.onlyBlobs, h.onlyBytes)
 }
 
 // A drainTable caches the progress of drains, because counting reads the whole catalog.

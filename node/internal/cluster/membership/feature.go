@@ -7,6 +7,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/raftfsm"
@@ -65,16 +66,17 @@ func (s *Service) RaiseLevel(ctx context.Context, level int) error {
 		return nil
 	}
 	if level > raftfsm.MaxFeature {
-		return errmsg.Errorf(catalog.ErrConflict, "feature level %d: the leader %s only supports levels up to %d: upgrade it", level, s.name, raftfsm.MaxFeature)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("upgrade it"),
+			"the leader %s only supports feature levels up to %d, not %d", s.name, raftfsm.MaxFeature, level)
 	}
 	for a := range members.Ask(ctx, s.members.Others(), s.members.Status) {
 		switch {
 		case a.Err != nil:
-			return errmsg.Errorf(catalog.ErrConflict, "feature level %d: member %s is not responding and may not support this level: start it, or remove it first",
-				level, a.Member.Name)
+			return errmsg.New(catalog.ErrConflict, remedy.Say("start it, or remove it first"),
+				"member %s is not responding, and may not support feature level %d", a.Member.Name, level)
 		case a.Value.Feature < level:
-			return errmsg.Errorf(catalog.ErrConflict, "feature level %d: member %s runs version %s, which only supports levels up to %d: upgrade it first",
-				level, a.Member.Name, a.Value.Version, a.Value.Feature)
+			return errmsg.New(catalog.ErrConflict, remedy.Say("upgrade it first"),
+				"member %s runs version %s, which only supports feature levels up to %d, not %d", a.Member.Name, a.Value.Version, a.Value.Feature, level)
 		}
 	}
 	if err := s.leader.ProposeHere(raftfsm.RaiseFeature{Level: level}); err != nil { // not Propose, because another leader may just have admitted a member

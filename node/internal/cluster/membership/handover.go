@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/leader"
@@ -138,7 +139,8 @@ func (s *Service) successor(ctx context.Context, r *raft.Raft, to catalog.NodeID
 	case unfit != "":
 		return raft.Server{}, errmsg.Errorf(catalog.ErrUnavailable, "member %s could not remain the leader: %s", to, unfit)
 	case len(voters) == 0:
-		return raft.Server{}, errmsg.Errorf(catalog.ErrConflict, "member %s is not a voter, so it cannot become the leader; `symkeep cluster status` shows the voters", to)
+		return raft.Server{}, errmsg.New(catalog.ErrConflict, remedy.Say("`symkeep cluster status` shows the voters"),
+			"member %s is not a voter, so it cannot become the leader", to)
 	case len(ready) == 0:
 		return raft.Server{}, errNoSuccessor
 	}

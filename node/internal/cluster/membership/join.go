@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/internal/sys/sleep"
@@ -151,7 +152,7 @@ func (s *Service) AdmitMember(ctx context.Context, req peerapi.JoinRequest) (out
 		return err
 	}, func(ctx context.Context, addr string) (err error) {
 		if req.Forwarded {
-			return fmt.Errorf("node %s: %w", s.name, api.ErrNotLeader)
+			return errmsg.Errorf(api.ErrNotLeader, "node %s is not the leader", s.name)
 		}
 		req.Forwarded = true
 		out, err = s.peers.Join(ctx, addr, req)
@@ -173,9 +174,11 @@ func (s *Service) admitHere(ctx context.Context, req peerapi.JoinRequest) (peera
 	s.changing.lock() // one change of the membership at a time
 	defer s.changing.unlock()
 	if _, err := s.fsm.Member(m.ID); err != nil && !req.Fresh {
-		return peerapi.JoinResponse{}, errmsg.Errorf(catalog.ErrConflict, "node %s (%s) is no longer a member: it left or was removed, so start it with an empty data directory", m.Name, m.ID)
+		return peerapi.JoinResponse{}, errmsg.New(catalog.ErrConflict, remedy.Say("start it with an empty data directory"),
+			"node %s (%s) is no longer a member, because it left or was removed", m.Name, m.ID)
 	}
 	if have := req.Feature; have < s.fsm.FeatureLevel() { // package upgrade reads the level from this message
+		// Nodes of other versions read this text; see catalog.LevelInRefusal.
 		return peerapi.JoinResponse{}, errmsg.Errorf(catalog.ErrConflict, "node %s runs version %s, which only supports feature levels up to %d, but the cluster uses %d: start it with the same version as the other members",
 			m.Name, m.Version, have, s.fsm.FeatureLevel())
 	}
@@ -254,8 +257,7 @@ func (s *Service) checkMoved(ctx context.Context, old, moved catalog.Member) err
 	if err != nil || st.ID != old.ID || st.PeerAddr != old.PeerAddr {
 		return nil
 	}
-	return fmt.Errorf("node %s at %s and node %s, which is running at %s, use copies of the same data directory: %w",
-		moved.Name, moved.PeerAddr, old.Name, old.PeerAddr, api.ErrElsewhere)
+	return errmsg.Errorf(api.ErrElsewhere, "node %s at %s and node %s, which is running at %s, use copies of the same data directory", moved.Name, moved.PeerAddr, old.Name, old.PeerAddr)
 }
 
 // replacedBy returns the dead member that m replaces because it has the same name, or an empty id. It returns an error if a
@@ -269,8 +271,8 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 		}
 		switch {
 		case member || s.answers(ctx, old):
-			return "", errmsg.Errorf(catalog.ErrConflict, "name %q belongs to member %s at %s, which is alive: start the node with a different --name",
-				m.Name, old.ID, old.PeerAddr)
+			return "", errmsg.New(catalog.ErrConflict, remedy.Say("start the node with a different --name"),
+				"name %q belongs to member %s at %s, which is alive", m.Name, old.ID, old.PeerAddr)
 		case s.members.Alive(old.ID):
 			return "", errmsg.Errorf(catalog.ErrUnavailable, "name %q belongs to member %s, which is not responding but may still be alive; if it is dead, this node will replace it in a few seconds",
 				m.Name, old.ID)
@@ -284,8 +286,8 @@ func (s *Service) replacedBy(ctx context.Context, m catalog.Member) (catalog.Nod
 func (s *Service) checkAddress(m catalog.Member, replaces catalog.NodeID) error {
 	for _, old := range s.members.All() {
 		if old.PeerAddr == m.PeerAddr && old.ID != m.ID && old.ID != replaces {
-			return errmsg.Errorf(catalog.ErrConflict, "peer address %s belongs to member %s (%s): start the node with --name %s to replace this member, or remove the member first",
-				m.PeerAddr, old.Name, old.ID, old.Name)
+			return errmsg.New(catalog.ErrConflict, remedy.Say("start the node with --name %s to replace this member, or remove the member first", old.Name),
+				"peer address %s belongs to member %s (%s)", m.PeerAddr, old.Name, old.ID)
 		}
 	}
 	return nil

@@ -116,7 +116,7 @@ func (s *Service) sendKeys(ctx context.Context, answers []members.Answer[peerapi
 		return struct{}{}, s.peers.ChangeKeys(ctx, s.members.AddrOf(m), peerapi.KeysChange{From: from[m.ID], Keys: next.Secret()})
 	}) {
 		if a.Err != nil {
-			missing = append(missing, fmt.Sprintf("%s has not changed its keys: %v", a.Member.Name, a.Err))
+			missing = append(missing, fmt.Sprintf("%s has not changed its keys: %s", a.Member.Name, errmsg.Line(a.Err)))
 		}
 	}
 	return missing

@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/raftfsm"
@@ -62,15 +63,17 @@ func (s *Service) PlanLayout(ctx context.Context, r api.LayoutRequest) (api.Layo
 func (s *Service) ApplyLayout(ctx context.Context, r api.LayoutRequest) (api.LayoutPlan, error) {
 	switch {
 	case len(r.Drain)+len(r.Remove)+len(r.Add) > 0:
-		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrInvalid, "layout: apply changes only weights and replicas: to drain, remove or add members, run `symkeep cluster drain`, `remove` or `join`, which change the layout immediately")
+		return api.LayoutPlan{}, errmsg.New(catalog.ErrInvalid, remedy.Say("to drain, remove or add members, run `symkeep cluster drain`, `remove` or `join`, which change the layout immediately"),
+			"layout apply changes only weights and replicas")
 	case len(r.Weights) == 0 && r.Replicas == 0:
-		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrInvalid, "layout: nothing to change: set a weight or the number of replicas")
+		return api.LayoutPlan{}, errmsg.New(catalog.ErrInvalid, remedy.Say("set a weight or the number of replicas"), "the layout would not change")
 	}
 	if err := s.leader.ConfirmApplied(ctx); err != nil {
 		return api.LayoutPlan{}, err
 	}
 	if have := s.fsm.Layout().Version; r.Base != have {
-		return api.LayoutPlan{}, errmsg.Errorf(catalog.ErrConflict, "the plan is for layout version %d, but the current version is %d: create a new plan and review which replicas will move", r.Base, have)
+		return api.LayoutPlan{}, errmsg.New(catalog.ErrConflict, remedy.Say("create a new plan and review which replicas will move"),
+			"the plan is for layout version %d, but the current version is %d", r.Base, have)
 	}
 	plan, err := s.PlanLayout(ctx, r)
 	if err != nil {
@@ -122,7 +125,8 @@ func (s *Service) plannedMembers(table []catalog.Member, r api.LayoutRequest) ([
 	for _, name := range slices.Sorted(maps.Keys(r.Weights)) {
 		weight := r.Weights[name]
 		if weight < 1 || weight > catalog.MaxWeight {
-			return nil, errmsg.Errorf(catalog.ErrInvalid, "member %q: weight %d, expected 1 to %d; to move all replicas to other members, drain it", name, weight, catalog.MaxWeight)
+			return nil, errmsg.New(catalog.ErrInvalid, remedy.Say("to move all replicas to other members, drain it"),
+				"member %q: weight %d, expected 1 to %d", name, weight, catalog.MaxWeight)
 		}
 		m, err := s.members.Named(name)
 		if err != nil {
@@ -164,7 +168,7 @@ func addPlanned(table []catalog.Member, add []api.LayoutAdd) ([]catalog.Member, 
 		case a.Weight < 0 || a.Weight > catalog.MaxWeight:
 			return nil, errmsg.Errorf(catalog.ErrInvalid, "layout: new node %q: weight %d, expected 1 to %d", a.Name, a.Weight, catalog.MaxWeight)
 		case slices.ContainsFunc(table, func(m catalog.Member) bool { return m.Name == a.Name }):
-			return nil, errmsg.Errorf(catalog.ErrConflict, "layout: new node %q: a member already has this name; choose a different one", a.Name)
+			return nil, errmsg.New(catalog.ErrConflict, remedy.Say("choose another one for the new node"), "a member already has the name %q", a.Name)
 		}
 		table = append(table, catalog.Member{ID: catalog.NodeID("planned " + a.Name), Name: a.Name, Zone: a.Zone, Weight: a.Weight})
 	}

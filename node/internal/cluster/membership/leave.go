@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"runtime"
 	"slices"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/raftfsm"
@@ -23,13 +23,15 @@ import (
 // returns when the node is a member.
 func (s *Service) JoinCluster(ctx context.Context, r api.ClusterJoinRequest) error {
 	if runtime.GOOS == "windows" {
-		return errmsg.Errorf(catalog.ErrInvalid, "multi-node clusters are not supported on Windows; to create one, restore a backup of this node on Linux")
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("to create one, restore a backup of this node on Linux"),
+			"multi-node clusters are not supported on Windows")
 	}
 	if s.leader.Raft() != nil {
-		return errmsg.Errorf(catalog.ErrConflict, "node %s already belongs to cluster %s: only a node with an empty data directory can join", s.name, s.cfg.ClusterID())
+		return errmsg.New(catalog.ErrConflict, remedy.Say("to join another one, start it with an empty data directory"),
+			"node %s already belongs to cluster %s", s.name, s.cfg.ClusterID())
 	}
 	if len(r.Addrs) == 0 {
-		return errmsg.Errorf(catalog.ErrInvalid, "no address to join: specify a member's gossip address")
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("specify a member's gossip address"), "no address to join")
 	}
 	s.mu.Lock()
 	s.seeds = r.Addrs
@@ -56,7 +58,7 @@ func (s *Service) LeaveCluster(ctx context.Context) error {
 		return leader.ErrNoCluster
 	}
 	if len(s.members.All()) == 1 {
-		return errmsg.Errorf(catalog.ErrConflict, "node %s is the only member: stop it instead", s.name)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("stop it instead"), "node %s is the only member", s.name)
 	}
 	m, err := s.fsm.Member(s.self)
 	if err != nil {
@@ -131,7 +133,8 @@ func (s *Service) checkRemovable(ctx context.Context, m catalog.Member) error {
 		if s.keys.Ring().Secure() { // a token over plain HTTP would have to be replaced
 			scheme = "https"
 		}
-		err = errmsg.Errorf(catalog.ErrConflict, "member %s is alive: run `symkeep cluster leave --server %s://%s`, drain it first, or use --force", m.Name, scheme, m.HTTPAddr)
+		err = errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep cluster leave --server %s://%s`, drain it first, or use --force", scheme, m.HTTPAddr),
+			"member %s is alive", m.Name)
 	}
 	return s.retriableIfSilent(ctx, m, err)
 }
@@ -142,7 +145,8 @@ func (s *Service) retriableIfSilent(ctx context.Context, m catalog.Member, refus
 	if !errors.Is(refusal, catalog.ErrConflict) || m.ID == s.self || s.answers(ctx, m) {
 		return refusal
 	}
-	return errmsg.Errorf(catalog.ErrUnavailable, "member %s is not responding but may still be alive: try again in a few seconds; if it is alive: %v", m.Name, refusal)
+	return errmsg.New(catalog.ErrUnavailable, remedy.Say("try again in a few seconds"),
+		"member %s is not responding but may still be alive, in which case it cannot be removed yet (%v)", m.Name, refusal)
 }
 
 // MemberLeaves removes a member from Raft and then from the member table. Errors wrap api.ErrNotLeader if this node does not
@@ -179,7 +183,7 @@ func (s *Service) MemberLeaves(ctx context.Context, d peerapi.Departure) error {
 		if err := s.GiveUpLeadership(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("node %s has transferred leadership: %w", s.name, api.ErrNotLeader)
+		return errmsg.Errorf(api.ErrNotLeader, "node %s has transferred leadership", s.name)
 	}
 	if _, err := s.fsm.Member(id); err != nil {
 		return s.updateServers(ctx, r) // a repeated request
@@ -201,7 +205,8 @@ func (s *Service) DrainMember(ctx context.Context, r api.NodeRequest) error {
 		return err
 	}
 	if !r.Undo && !slices.ContainsFunc(s.members.All(), func(o catalog.Member) bool { return o.ID != m.ID && !o.Draining }) {
-		return errmsg.Errorf(catalog.ErrConflict, "member %s: no other member would be left to store replicas: first add a node, or run `symkeep cluster undrain` for a draining member", m.Name)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("first add a node, or run `symkeep cluster undrain` for a draining member"),
+			"without member %s, no member would be left to store replicas", m.Name)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetDraining{Node: m.ID, Draining: !r.Undo})
 	return err

@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/cluster/members"
@@ -99,7 +100,7 @@ func TestReplacedDisk(t *testing.T) {
 	fresh := catalog.Member{ID: "fresh", Name: "away"}
 	_, err := newService(t, c, 0).replacedBy(t.Context(), fresh)
 	wantError(t, "the member of that name died a moment ago", err, catalog.ErrUnavailable)
-	if strings.Contains(err.Error(), "--name") || !strings.Contains(err.Error(), "this node will replace it") {
+	if strings.Contains(errmsg.Line(err), "--name") || !strings.Contains(err.Error(), "this node will replace it") {
 		t.Errorf("the member of that name died a moment ago: %v", err)
 	}
 	if id, err := newService(t, c, time.Hour).replacedBy(t.Context(), fresh); id != "away" || err != nil {

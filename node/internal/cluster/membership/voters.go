@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/internal/sys/sleep"
@@ -133,8 +134,8 @@ func (s *Service) checkMajorityWithout(servers []raft.Server, id catalog.NodeID)
 		}
 	}
 	if alive < voters/2+1 {
-		return errmsg.Errorf(catalog.ErrConflict, "without member %s, %d of %d voters would be alive, which is not a majority: start the voters that are down, or remove a dead voter first",
-			id, alive, voters)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("start the voters that are down, or remove a dead voter first"),
+			"without member %s, %d of %d voters would be alive, which is not a majority", id, alive, voters)
 	}
 	return nil
 }
@@ -265,7 +266,8 @@ func (s *Service) ensureSuccessor(ctx context.Context, r *raft.Raft) error {
 	}
 	waiting := s.caughtUp(ctx, r, others, acceptAny)
 	if len(waiting) == 0 {
-		return errmsg.Errorf(catalog.ErrUnavailable, "no other node can become the leader: wait until `symkeep cluster status` shows a healthy cluster")
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("wait until `symkeep cluster status` shows a healthy cluster"),
+			"no other node can become the leader")
 	}
 	return s.promote(r, waiting[0], f.Index())
 }

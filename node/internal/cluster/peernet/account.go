@@ -1,14 +1,16 @@
 package peernet
 
 import (
-	"errors"
 	"net"
 
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/forwarder"
 )
 
-var errOtherAccount = errors.New("a node without a cluster key trusts only the account that runs it: run all nodes on this machine under one account")
+var errOtherAccount = errmsg.New(nil, remedy.Say("run all nodes on this machine under one account"),
+	"a node without a cluster key trusts only the account that runs it")
 
 // admitAccount reports whether a connection without a cluster key may continue after its preamble, and otherwise tells its client why
 // not. The peer API gives full access, so it must not be a way around the public server's rule for other accounts.

@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/sys/sleep"
 )
@@ -171,7 +172,7 @@ func (l *Listener) refuse(conn net.Conn, err error) {
 func refuseRequest(conn net.Conn, reason error) {
 	conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := http.ReadRequest(bufio.NewReader(io.LimitReader(conn, 64<<10))); err == nil {
-		answerError(conn, api.CodeRefused, reason.Error())
+		answerError(conn, api.CodeRefused, errmsg.Line(reason))
 	}
 }
 

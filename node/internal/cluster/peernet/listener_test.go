@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/peernet"
 )
 
@@ -49,7 +50,7 @@ func TestPeerAddressAsServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.Cluster(ctx); !errors.Is(err, api.ErrWrongServer) || !strings.Contains(err.Error(), ln.Addr().String()+" is a node's peer address") {
+	if _, err := c.Cluster(ctx); !errors.Is(err, api.ErrWrongServer) || !strings.Contains(errmsg.Line(err), ln.Addr().String()+" is a node's peer address") {
 		t.Errorf("Cluster at the peer address = %v, want ErrWrongServer that says so", err)
 	}
 	stop()

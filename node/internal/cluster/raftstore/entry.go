@@ -11,6 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	bolt "go.etcd.io/bbolt"
+
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // ErrDamaged says that the log does not contain what was written to it.
@@ -42,7 +45,7 @@ func openLog(path string) (store *raftboltdb.BoltStore, err error) {
 
 // adviseOnDamage adds to an error about a damaged catalog or log what the operator should do.
 func adviseOnDamage(err error) error {
-	return fmt.Errorf("check the disk; a member of a larger cluster can move its data directory aside and join as a new node: %w", err)
+	return errmsg.Advise(err, remedy.Say("check the disk; a member of a larger cluster can move its data directory aside and join as a new node"))
 }
 
 // checksumVersion is the first byte of the stored checksum of an entry.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"symkeep/internal/errmsg"
 )
 
 // TestChecksum expects that an entry is read unchanged, and that each changed bit is detected. An entry without a checksum
@@ -105,7 +107,7 @@ func TestDamagedLogPages(t *testing.T) {
 			if err := store.Close(); err != nil {
 				t.Errorf("%s: Close = %v", what, err)
 			}
-		case errors.Is(err, ErrDamaged) && strings.Contains(err.Error(), "join as a new node"):
+		case errors.Is(err, ErrDamaged) && strings.Contains(errmsg.Line(err), "join as a new node"):
 			refused[what]++
 		default:
 			t.Errorf("%s: openLog = %v, want ErrDamaged and what to do", what, err)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm/schema"
 )
@@ -74,11 +76,11 @@ func (g *Guard) failed() error {
 func (g *Guard) fail(err error) {
 	switch {
 	case durable.IsFull(err):
-		err = fmt.Errorf("the disk is full: free or add disk space, then restart the node: %w", err)
+		err = errmsg.New(nil, remedy.Say("free or add disk space, then restart the node"), "the disk is full: %w", err)
 	case errors.Is(err, schema.ErrDamaged), errors.Is(err, ErrDamaged):
 		err = adviseOnDamage(err)
 	default:
-		err = fmt.Errorf("disk failure: check the kernel log and the disk: %w", err)
+		err = errmsg.New(nil, remedy.Say("check the kernel log and the disk"), "disk failure: %w", err)
 	}
 	g.mu.Lock()
 	first := g.failure == nil

@@ -7,7 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 	"symkeep/raftfsm"
 )
@@ -66,7 +67,7 @@ func (f guardedFSM) apply(logs []*raft.Log) (out []any, err error) {
 func unknownResults(logs []*raft.Log) (out []any) {
 	for _, l := range logs {
 		out = append(out, raftfsm.Result{Index: l.Index, Code: codeUnavailable,
-			Error: fmt.Sprintf("log index %d: the node's disk failed, so the result of the command is unknown: %v", l.Index, catalog.ErrUnavailable)})
+			Error: fmt.Sprintf("log index %d: the node's disk failed, so the result of the command is unknown", l.Index)})
 	}
 	return out
 }
@@ -88,7 +89,7 @@ func (g *Guard) Stalled() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if since := g.applying; !since.IsZero() && time.Since(since) > applyLimit {
-		return fmt.Errorf("applying log entries has been blocked for %s; restart the node", time.Since(since).Round(time.Second))
+		return errmsg.New(nil, remedy.Say("restart the node"), "applying log entries has been blocked for %s", time.Since(since).Round(time.Second))
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/raftfsm"
 	"symkeep/raftfsm/schema"
 )
@@ -70,7 +71,7 @@ func TestGuardedDamage(t *testing.T) {
 	var failed error
 	f := NewGuard(Actions{FreeSpace: func(string) bool { return false }, Stop: func(err error) { failed = err }, Disconnect: func() {}}).FSM(fsm)
 	res := f.Apply(&raft.Log{Index: 3, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{})}).(raftfsm.Result)
-	if res.Code != codeUnavailable || !errors.Is(failed, schema.ErrDamaged) || !strings.Contains(failed.Error(), "join as a new node") {
+	if res.Code != codeUnavailable || !errors.Is(failed, schema.ErrDamaged) || !strings.Contains(errmsg.Line(failed), "join as a new node") {
 		t.Errorf("Apply over damaged pages = %+v, the node ends with %v; want %s, and what to do about a damaged catalog", res, failed, codeUnavailable)
 	}
 }

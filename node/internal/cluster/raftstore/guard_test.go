@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"symkeep/internal/errmsg"
 )
 
 // A brokenStore is a store whose writes fail while err is set.
@@ -44,7 +46,7 @@ func TestGuard(t *testing.T) {
 	}{
 		{"no error", nil, false, ""},
 		{"full, and some space can be freed", full, true, ""},
-		{"full", full, false, "the disk is full: free or add disk space"},
+		{"full", full, false, "no space left on device; free or add disk space"},
 		{"broken", syscall.EIO, true, "disk failure"},
 	} {
 		store := &brokenStore{InmemStore: raft.NewInmemStore(), err: tt.err}
@@ -57,7 +59,7 @@ func TestGuard(t *testing.T) {
 				}
 				return tt.freed
 			},
-			Stop: func(err error) { said = append(said, err.Error()) },
+			Stop: func(err error) { said = append(said, errmsg.Line(err)) },
 			Disconnect: func() {
 				said = append(said, "disconnected")
 				if g.mu.TryLock() { // otherwise other goroutines cannot see the failure yet
@@ -129,7 +131,7 @@ func TestGuardedLog(t *testing.T) {
 		t.Errorf("GetLog of a damaged entry = %v, the node ends with %v, want it to go on where it is alone", err, failed)
 	}
 	alone = false
-	if err := log.GetLog(2, &e); err != nil || e.Index != 2 || e.Type != raft.LogNoop || !errors.Is(failed, ErrDamaged) || disconnected != 1 || !strings.Contains(failed.Error(), "log index 2") || !strings.Contains(failed.Error(), "join as a new node") {
+	if err := log.GetLog(2, &e); err != nil || e.Index != 2 || e.Type != raft.LogNoop || !errors.Is(failed, ErrDamaged) || disconnected != 1 || !strings.Contains(failed.Error(), "log index 2") || !strings.Contains(errmsg.Line(failed), "join as a new node") {
 		t.Errorf("GetLog of a damaged entry = %+v, %v, the node is cut off %d times and ends with %v; want nothing that raft panics on, and what to do", e, err, disconnected, failed)
 	}
 }

@@ -3,7 +3,6 @@ package rowcheck
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/sys/sleep"
@@ -33,8 +32,7 @@ func (c *Check) RunCounterCheck(ctx context.Context) error {
 func (c *Check) clearCounterAlarm(ctx context.Context) {
 	for {
 		alarm, _ := c.cfg.Alarms.Standing(c.cfg.Identity.Node, catalog.AlarmDiverged)
-		isAboutCounters := strings.Contains(alarm.Text, raftfsm.ErrMiscounted.Error())
-		if !isAboutCounters || c.cfg.Alarms.Raise(ctx, catalog.AlarmDiverged, "") == nil || !sleep.For(ctx, rowPoll) {
+		if !alarm.IsAboutCounters() || c.cfg.Alarms.Raise(ctx, catalog.AlarmDiverged, "") == nil || !sleep.For(ctx, rowPoll) {
 			return
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster"
 	"symkeep/node/internal/cluster/fanout"
@@ -224,7 +225,8 @@ func (c *Check) Unconfirmed() error {
 	if c.confirmed.Load() {
 		return nil
 	}
-	return errmsg.Errorf(catalog.ErrUnavailable, "node %s has just started and has not yet compared its catalog with the other members; try again in a few seconds", c.cfg.Name)
+	return errmsg.New(catalog.ErrUnavailable, remedy.Say("try again in a few seconds"),
+		"node %s has just started and has not yet compared its catalog with the other members", c.cfg.Name)
 }
 
 // Refuses returns why this node refuses a command although it leads, or nil.
@@ -264,13 +266,14 @@ func (c *Check) AwaitConfirmed(ctx context.Context) bool {
 
 // stopDiverged raises the alarm and stops this node for good, because its catalog is wrong.
 func (c *Check) stopDiverged(ctx context.Context, why string) {
-	text := why + ": this node is shutting down. Save a copy of its data directory, then empty the directory and start the node with --join"
-	if err := c.cfg.Identity.MarkDiverged(text); err != nil {
+	rejoin := remedy.Say("save a copy of its data directory, then empty the directory and start the node with --join")
+	text := rejoin.After(why + ", so this node is shutting down")
+	if err := c.cfg.Identity.MarkDiverged(why); err != nil {
 		c.cfg.Logger.Error("cannot record the divergence in the data directory", "node", c.cfg.Name, "err", err)
 	}
 	c.cfg.Alarms.Set(catalog.AlarmDiverged, text)
 	_ = c.cfg.Alarms.Raise(ctx, catalog.AlarmDiverged, text) // now, because the process ends
-	c.cfg.Fail(errmsg.Errorf(catalog.ErrConflict, "catalog diverged: %s", text))
+	c.cfg.Fail(errmsg.New(catalog.ErrConflict, rejoin, "catalog diverged: %s", why))
 }
 
 // tooFewToCompare reports whether the cluster has fewer than three members. If the catalogs of two members differ, no

@@ -22,6 +22,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/sys/sleep"
 	"symkeep/node/internal/cluster/leader"
@@ -64,8 +65,8 @@ func (g *Gate) Err() error {
 	if _, err := fsm.Member(g.cfg.Self); err != nil {
 		return errmsg.Errorf(catalog.ErrUnavailable, "node %s has not loaded the cluster's catalog yet", g.cfg.Name)
 	}
-	return errmsg.Errorf(catalog.ErrUnavailable, "node %s is waiting for a leader to upgrade its data from feature level %d: start a majority of the voters with this version",
-		g.cfg.Name, fsm.FeatureLevel())
+	return errmsg.New(catalog.ErrUnavailable, remedy.Say("start a majority of the voters with this version"),
+		"node %s is waiting for a leader to upgrade its data from feature level %d", g.cfg.Name, fsm.FeatureLevel())
 }
 
 // Admit is Err for a client's request. While there is a leader, the raise is near, so it first waits a few seconds for that.

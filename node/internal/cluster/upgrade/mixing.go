@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/members"
 	"symkeep/raftfsm"
 )
@@ -23,9 +23,9 @@ const askTimeout = 3 * time.Second
 var ErrMixing = fmt.Errorf("this version cannot run together with older nodes below feature level %d", raftfsm.PreviousFeature)
 
 func mixingError(older string, level int) error {
-	return fmt.Errorf("%w, and %s at level %d: stop all nodes, and then start them all with this version; "+
-		"or, to avoid downtime, run 03494812 on all of them first, and use `symkeep cluster feature raise` to reach level %d",
-		ErrMixing, older, level, raftfsm.PreviousFeature)
+	return errmsg.New(nil, remedy.Say("stop all nodes, and then start them all with this version; or, to avoid downtime, run 03494812 on all of them first, and use `symkeep "+
+		"cluster feature raise` to reach level %d", raftfsm.PreviousFeature),
+		"%w, and %s at level %d", ErrMixing, older, level)
 }
 
 // describe names older members for mixingError.
@@ -60,8 +60,6 @@ func CheckCluster(ctx context.Context, peers *peerapi.Client, addr string, self 
 	return nil
 }
 
-var levelInRefusal = regexp.MustCompile(`the cluster uses (\d+):`)
-
 // clusterLevel asks the leader, through the member at addr, for the feature level in use. Releases tell that to a peer only
 // when they refuse a node that doesn't support the level. So this sends a join request that supports no level, which every
 // release refuses before it changes anything. A leader of this version responds only after the raise.
@@ -74,10 +72,5 @@ func clusterLevel(ctx context.Context, peers *peerapi.Client, addr string, self 
 	if !errors.Is(err, catalog.ErrConflict) {
 		return 0, false
 	}
-	match := levelInRefusal.FindStringSubmatch(err.Error())
-	if match == nil {
-		return 0, false
-	}
-	level, err = strconv.Atoi(match[1])
-	return level, err == nil
+	return catalog.LevelInRefusal(err.Error())
 }

@@ -15,6 +15,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/datadir"
 	"symkeep/raftfsm"
 )
@@ -83,7 +84,7 @@ func (s Start) checkMembers(ctx context.Context, data stored) error {
 	cluster := func() catalog.ClusterID { return data.cluster }
 	keys, err := nodeauth.Load(filepath.Join(s.DataDir, "security"), data.self, cluster)
 	if err != nil {
-		return fmt.Errorf("%w; restore the file, or copy it from another member", err)
+		return errmsg.Advise(err, remedy.Say("restore the file, or copy it from another member"))
 	}
 	peers := peerapi.NewClient(peerapi.Dialer{Cluster: cluster, Keys: keys, DialContext: s.Dial})
 	defer peers.Close()
@@ -109,8 +110,8 @@ func (s Start) checkSpace(data stored) error {
 	for _, need := range needs {
 		_, avail, err := s.Usage(need.dir)
 		if err == nil && avail < need.bytes {
-			return errmsg.Errorf(catalog.ErrFull, "the upgrade from feature level %d needs %s of free disk space in %s, but only %s is available: free or add disk space, and start the node again",
-				data.level, render.Size(need.bytes), need.dir, render.Size(avail))
+			return errmsg.New(catalog.ErrFull, remedy.Say("free or add disk space, and start the node again"),
+				"the upgrade from feature level %d needs %s of free disk space in %s, but only %s is available", data.level, render.Size(need.bytes), need.dir, render.Size(avail))
 		}
 	}
 	return nil

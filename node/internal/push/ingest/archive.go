@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/validate"
 	"symkeep/node/internal/cluster"
@@ -90,7 +91,8 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	case g.archives <- struct{}{}:
 		return func() { <-g.archives }, nil
 	case <-ctx.Done():
-		return nil, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy extracting %d other archives: try another node, or try again later", maxArchives)
+		return nil, errmsg.New(catalog.ErrUnavailable, remedy.Say("try another node, or try again later"),
+			"this node is busy extracting %d other archives", maxArchives)
 	}
 }
 
@@ -131,14 +133,14 @@ func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Ar
 	}
 	held, err := g.storeMembers(ctx, a.Package, members)
 	if err != nil {
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: no files were added; upload it again: %w", a.Name, err)
+		return api.ArchiveResponse{}, errmsg.New(nil, remedy.Say("upload it again"), "no files of archive %q were added: %w", a.Name, err)
 	}
 	total, err := g.addMembers(ctx, a.Package, members)
 	switch {
 	case errors.Is(err, catalog.ErrInvalid): // the error already says what to do
 		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
 	case err != nil:
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: upload it again: %w", a.Name, err)
+		return api.ArchiveResponse{}, errmsg.New(nil, remedy.Say("upload it again"), "archive %q: %w", a.Name, err)
 	}
 	return archiveResponse(a.Package, total, members, held), nil
 }
@@ -213,7 +215,7 @@ func checkMembers(name string, members []extract.File) error {
 			err = catalog.CheckPath(m.Path)
 		}
 		if err != nil {
-			reasons = append(reasons, err.Error())
+			reasons = append(reasons, errmsg.Line(err))
 		}
 	}
 	if len(reasons) == 0 {
@@ -319,7 +321,8 @@ func (g *Ingester) missingMembers(ctx context.Context, id catalog.PackageID, mem
 		case !ok:
 			fresh = append(fresh, api.FileEntry{Path: m.Path, Size: m.Size, SHA256: m.SHA256, Source: m.Source})
 		case have != m.SHA256:
-			return 0, nil, errmsg.Errorf(catalog.ErrInvalid, "package %s already contains a different file named %q (SHA-256 %s): upload the archive under another name", id, m.Path, have)
+			return 0, nil, errmsg.New(catalog.ErrInvalid, remedy.Say("upload the archive under another name"),
+				"package %s already contains a different file named %q (SHA-256 %s)", id, m.Path, have)
 		}
 	}
 	return first, fresh, nil

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/files/container"
 	"symkeep/internal/files/container/containertest"
 	"symkeep/internal/symfile/symfiletest"
@@ -60,7 +61,7 @@ func TestArchive(t *testing.T) {
 			}
 		}
 		_, err = n.PutArchive(id, "app.zip", partstest.ArchiveOf(t, partstest.File{Path: "sym/" + a.Path, Bytes: b.Bytes}))
-		if partstest.WantError(t, "PUT of another file under a path", err, catalog.ErrInvalid); err != nil && strings.Contains(err.Error(), "again") {
+		if partstest.WantError(t, "PUT of another file under a path", err, catalog.ErrInvalid); err != nil && strings.Contains(errmsg.Line(err), "again") {
 			t.Errorf("PUT of another file under a path = %v, want no advice to send it again", err)
 		}
 		if r, err := n.API.Commit(t.Context(), id, api.CommitRequest{Files: 7}); err != nil || len(r.Lacking) > 0 {
@@ -106,7 +107,7 @@ func TestArchiveRefused(t *testing.T) {
 		} {
 			_, err := n.PutArchive(id, name, tt.body)
 			partstest.WantError(t, "PUT "+name, err, catalog.ErrInvalid)
-			if err != nil && !strings.Contains(err.Error(), tt.text) {
+			if err != nil && !strings.Contains(errmsg.Line(err), tt.text) {
 				t.Errorf("PUT %s = %v, want a text with %q", name, err, tt.text)
 			}
 		}

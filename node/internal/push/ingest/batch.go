@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -39,7 +40,7 @@ func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchRe
 	waiting, cancel := context.WithTimeout(ctx, maxBatchWait)
 	defer cancel()
 	if err := g.batchFiles.Acquire(waiting, int64(len(files))); err != nil {
-		return upload.BatchResult{}, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with other batches: try again later")
+		return upload.BatchResult{}, errmsg.New(catalog.ErrUnavailable, remedy.Say("try again later"), "this node is busy with other batches")
 	}
 	defer g.batchFiles.Release(int64(len(files)))
 	if err := g.storeBatch(ctx, files); err != nil {

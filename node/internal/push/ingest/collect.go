@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/symid"
@@ -111,7 +112,7 @@ func (g *Ingester) collectPart(ctx context.Context, p upload.Part, f catalog.Fil
 // partError explains an error of writePart to the client.
 func partError(f catalog.File, err error) error {
 	if errors.Is(err, cab.ErrCorrupt) {
-		return errmsg.Errorf(catalog.ErrInvalid, "file %q: upload rejected: %v: upload the file uncompressed", f.Path, err)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("upload the file uncompressed"), "the upload of %q was rejected: %v", f.Path, err)
 	}
 	return fmt.Errorf("blob %s: %w", f.SHA256, diskError(err))
 }
@@ -123,7 +124,8 @@ func (g *Ingester) queueEarly(s *session, p part) error {
 		reserved = g.earlyBytes.TryAcquire(int64(len(p.body)))
 	}
 	if !reserved {
-		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: not enough memory to buffer the out-of-order part at offset %d: send the part at offset %d first", s.digest, p.from, s.acked())
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("send the part at offset %d first", s.acked()),
+			"blob %s: not enough memory to buffer the out-of-order part at offset %d", s.digest, p.from)
 	}
 	s.early = append(s.early, p)
 	slices.SortFunc(s.early, func(a, b part) int { return cmp.Compare(a.from, b.from) })

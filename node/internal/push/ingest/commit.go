@@ -34,7 +34,7 @@ func (g *Ingester) CommitPackage(ctx context.Context, id catalog.PackageID, r ap
 		return g.proposeCommit(ctx, id, r)
 	}
 	if p.Files == 0 && r.Files == 0 {
-		return api.CommitResponse{}, errmsg.Errorf(catalog.ErrConflict, "package %s: nothing to commit: it contains no symbol files or executables", id)
+		return api.CommitResponse{}, errmsg.Errorf(catalog.ErrConflict, "package %s contains no symbol files or executables, so there is nothing to commit", id)
 	}
 	lacking, err := g.confirmCopies(ctx, p)
 	if err != nil || len(lacking) > 0 {

@@ -21,6 +21,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/fault"
 	"symkeep/internal/validate"
@@ -102,7 +103,7 @@ type opening struct {
 func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error) {
 	r := o.OpenRequest
 	if r.IdempotencyKey == "" {
-		return api.OpenResponse{}, errmsg.Errorf(catalog.ErrInvalid, "idempotency key is empty: send a random key for each push")
+		return api.OpenResponse{}, errmsg.New(catalog.ErrInvalid, remedy.Say("send a random key for each push"), "idempotency key is empty")
 	}
 	if err := g.refuses(); err != nil {
 		return api.OpenResponse{}, err
@@ -140,15 +141,15 @@ func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error
 // checkReopened returns an error if the idempotency key of a request belongs to another push.
 func checkReopened(ctx context.Context, p catalog.Package, r api.OpenRequest, policy catalog.Policy) error {
 	if t := access.CallerOf(ctx).Token; !t.Hash.IsZero() && !t.MayChange(p.Product) {
-		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q is already in use: use a new key for each push", r.IdempotencyKey)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("use a new key for each push"), "idempotency key %q is already in use", r.IdempotencyKey)
 	}
 	if p.Product != r.Product || p.Version != r.Version {
-		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q was already used for package %s (%q version %q), but this push is for %q version %q: use a new key for each push",
-			r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("use a new key for each push"),
+			"idempotency key %q was already used for package %s (%q version %q), but this push is for %q version %q", r.IdempotencyKey, p.ID, p.Product, p.Version, r.Product, r.Version)
 	}
 	if has := catalog.PolicyOf(p.Policy); !has.Equal(policy) {
-		return errmsg.Errorf(catalog.ErrConflict, "idempotency key %q was already used for package %s with the policy %q, but this push has the policy %q: use a new key for each push",
-			r.IdempotencyKey, p.ID, has, policy)
+		return errmsg.New(catalog.ErrConflict, remedy.Say("use a new key for each push"),
+			"idempotency key %q was already used for package %s with the policy %q, but this push has the policy %q", r.IdempotencyKey, p.ID, has, policy)
 	}
 	return nil
 }

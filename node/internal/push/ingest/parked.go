@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"io"
 	"os"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/members"
 )
 
@@ -53,7 +53,7 @@ func (g *Ingester) ReadParkedFile(ctx context.Context, id catalog.PackageID, rea
 	defer cancel()
 	body, err := g.peers.ParkedFile(ctx, addr, id)
 	if err != nil {
-		return errmsg.Errorf(catalog.ErrUnavailable, "package %s: upload the file again: %v", id, err)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("upload the file again"), "package %s: %v", id, err)
 	}
 	defer body.Close()
 	return read(body)
@@ -75,7 +75,8 @@ func (g *Ingester) findParkedFile(ctx context.Context, id catalog.PackageID) (st
 			kind = catalog.ErrUnavailable
 		}
 	}
-	return "", fmt.Errorf("package %s: the file was never uploaded, or the node that received it has stopped: upload the file again: %w", id, kind)
+	return "", errmsg.New(kind, remedy.Say("upload the file again"),
+		"package %s: the file was never uploaded, or the node that received it has stopped", id)
 }
 
 // OpenParkedFile opens the file of ParkFile on this node. The error wraps catalog.ErrNotFound if there is none.

@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -77,7 +78,8 @@ func partKey(p upload.Part, f catalog.File) sessionKey {
 // forwardPart sends a part to the member that collects it. It gives up once that member is considered dead, because a machine that
 // loses power does not close its connections, and the timeout for a large file is many minutes.
 func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.File, body []byte) (upload.Progress, error) {
-	gone := errmsg.Errorf(catalog.ErrUnavailable, "blob %s: node %.64q, which was receiving this upload, is not responding: restart the upload", p.Digest, p.Node)
+	gone := errmsg.New(catalog.ErrUnavailable, remedy.Say("restart the upload"),
+		"blob %s: node %.64q, which was receiving this upload, is not responding", p.Digest, p.Node)
 	isMember := slices.ContainsFunc(g.fsm.Members(), func(m catalog.Member) bool { return m.ID == p.Node })
 	if !isMember || !g.cluster.Alive(p.Node) {
 		return upload.Progress{}, gone

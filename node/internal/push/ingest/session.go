@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 )
 
@@ -186,7 +187,8 @@ func (t *sessionTable) findOrAdd(key sessionKey) (s, replaced *session, err erro
 	if len(sameLimit) >= maxSessions {
 		replaced = lockIdle(sameLimit)
 		if replaced == nil {
-			return nil, nil, errmsg.Errorf(catalog.ErrUnavailable, "this node is busy with %d other uploads: try another node, or try again later", maxSessions)
+			return nil, nil, errmsg.New(catalog.ErrUnavailable, remedy.Say("try another node, or try again later"),
+				"this node is busy with %d other uploads", maxSessions)
 		}
 		delete(t.sessions, replaced.sessionKey)
 	}

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/files/extract"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/fault"
 )
 
@@ -86,7 +87,7 @@ func (g *Ingester) OpenUpload(ctx context.Context, about upload.Description) (ap
 func (g *Ingester) FindUpload(ctx context.Context, product, key string) (catalog.Package, error) {
 	p, _, err := g.lastWithKey(ctx, product, key)
 	if err == nil && p.ID == "" {
-		err = errmsg.Errorf(catalog.ErrNotFound, "upload for product %.80q", product)
+		err = errmsg.Errorf(catalog.ErrNotFound, "there is no such upload for product %.80q", product)
 	}
 	return p, err
 }
@@ -135,5 +136,5 @@ func (g *Ingester) commitFiles(ctx context.Context, id catalog.PackageID, files 
 			}
 		}
 	}
-	return errmsg.Errorf(catalog.ErrUnavailable, "package %s: its files are not stored on enough nodes: upload them again", id)
+	return errmsg.New(catalog.ErrUnavailable, remedy.Say("upload them again"), "package %s: its files are not stored on enough nodes", id)
 }

@@ -7,6 +7,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // tagsToStore returns the labels and the further tags of a new package. If the catalog cannot store all tags, one that pins the package
@@ -14,7 +15,8 @@ import (
 func (g *Ingester) tagsToStore(r api.OpenRequest) (map[string]string, catalog.CommitTags, error) {
 	label := r.Labels[catalog.LabelTag]
 	if label == "" && len(r.OtherTags) > 0 {
-		return nil, catalog.CommitTags{}, errmsg.Errorf(catalog.ErrInvalid, "other_tags requires a tag label: send one of the tags as that label")
+		return nil, catalog.CommitTags{}, errmsg.New(catalog.ErrInvalid, remedy.Say("send one of the tags as that label"),
+			"other_tags requires a tag label")
 	}
 	settings := g.fsm.Settings()
 	var pinning, rest []string

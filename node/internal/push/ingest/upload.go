@@ -11,6 +11,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/internal/sys/durable"
@@ -58,8 +59,8 @@ func (g *Ingester) listedFile(ctx context.Context, u upload.Blob) (catalog.File,
 		return catalog.File{}, err
 	}
 	if u.Length != 0 && u.Length != f.Size {
-		return catalog.File{}, errmsg.Errorf(catalog.ErrInvalid, "blob %s: the upload is %d bytes, but package %s lists a size of %d: the file has changed, so push again",
-			u.Digest, u.Length, u.Package, f.Size)
+		return catalog.File{}, errmsg.New(catalog.ErrInvalid, remedy.Say("push again"),
+			"blob %s: the upload is %d bytes, but package %s lists a size of %d, so the file has changed", u.Digest, u.Length, u.Package, f.Size)
 	}
 	return f, nil
 }
@@ -198,7 +199,7 @@ func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f cat
 		}
 	}
 	if got := s.acked(); got < s.length {
-		return errmsg.Errorf(catalog.ErrUnavailable, "blob %s: received only %d of %d bytes: send the rest", u.Digest, got, s.length)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("send the rest"), "blob %s: received only %d of %d bytes", u.Digest, got, s.length)
 	}
 	defer g.endSession(s)
 	return g.complete(ctx, s, f)
@@ -228,8 +229,8 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 		return info, fmt.Errorf("blob %s: %w", s.digest, diskError(err))
 	}
 	if catalog.Digest(info.RawSHA256) != s.digest {
-		return info, errmsg.Errorf(catalog.ErrInvalid, "file %q: the uploaded data has SHA-256 %x, expected %s: the file changed during the push or was corrupted in transit, so push again",
-			f.Path, info.RawSHA256, s.digest)
+		return info, errmsg.New(catalog.ErrInvalid, remedy.Say("push again"),
+			"file %q changed during the push or was corrupted in transit: the uploaded data has SHA-256 %x, expected %s", f.Path, info.RawSHA256, s.digest)
 	}
 	if s.prover != "" {
 		g.proofs.add(s.prover, s.digest)
@@ -241,9 +242,9 @@ func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return errmsg.Errorf(catalog.ErrFull, "%v: %s", err, blobstore.FullAdvice)
+		return errmsg.New(catalog.ErrFull, remedy.Say("%s", blobstore.FullAdvice), "%v", err)
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
-		return errmsg.Errorf(catalog.ErrUnavailable, "%w: this node's disk is failing, so push to another node", err)
+		return errmsg.New(catalog.ErrUnavailable, remedy.Say("push to another node"), "this node's disk is failing: %w", err)
 	}
 	return err
 }

@@ -15,6 +15,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/node/nodetest/partstest"
 )
@@ -91,7 +92,7 @@ func TestWrongBytes(t *testing.T) {
 		other[500]++
 		_, err := n.API.Upload(t.Context(), id, f.Digest(), 0, int64(len(other)), bytes.NewReader(other))
 		partstest.WantError(t, "upload of other bytes", err, catalog.ErrInvalid)
-		if err == nil || !strings.Contains(err.Error(), f.Digest().String()) || !strings.Contains(err.Error(), "push again") {
+		if err == nil || !strings.Contains(errmsg.Line(err), f.Digest().String()) || !strings.Contains(errmsg.Line(err), "push again") {
 			t.Errorf("upload of other bytes: error %q does not say what was announced and what to do", err)
 		}
 		_, err = n.API.Upload(t.Context(), id, f.Digest(), 0, int64(len(f.Bytes))+1, bytes.NewReader(append(other, 0)))

@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // Put stores a file, and replaces an earlier one with the same name. If r fails, the earlier file stays. Put also accepts a file
@@ -66,7 +67,8 @@ func (s *Store) count(e *entry, bytes int64) error {
 }
 
 func (s *Store) fullError() error {
-	return errmsg.Errorf(catalog.ErrFull, "this node has reached its limit of %d GiB for unfinished uploads: upload fewer files at once, or try again later", s.cfg.MaxBytes>>30)
+	return errmsg.New(catalog.ErrFull, remedy.Say("upload fewer files at once, or try again later"),
+		"this node has reached its limit of %d GiB for unfinished uploads", s.cfg.MaxBytes>>30)
 }
 
 // A writer reserves disk space in steps, because clients need not say how long a file is.

@@ -19,6 +19,7 @@ import (
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
 )
 
@@ -104,7 +105,8 @@ func (s *Store) Expect(id catalog.PackageID, names ...catalog.Digest) ([]bool, e
 		e := s.entries[name]
 		if e == nil || !slices.Contains(e.needed, u) {
 			if s.expected >= maxExpected {
-				return nil, errmsg.Errorf(catalog.ErrUnavailable, "this node has reached its limit of %d parts for unfinished uploads: try again later", maxExpected)
+				return nil, errmsg.New(catalog.ErrUnavailable, remedy.Say("try again later"),
+					"this node has reached its limit of %d parts for unfinished uploads", maxExpected)
 			}
 			e = s.findOrAdd(name)
 			e.needed, e.expires, u.entries = append(e.needed, u), time.Time{}, append(u.entries, e)
@@ -137,7 +139,7 @@ func (s *Store) Open(name catalog.Digest) (*os.File, int64, error) {
 		}
 		s.forget(name, f) // Put has replaced the file, or somebody has deleted it
 	}
-	return nil, 0, errmsg.Errorf(catalog.ErrNotFound, "uploaded file %s", name)
+	return nil, 0, errmsg.Errorf(catalog.ErrNotFound, "the uploaded file %s is not on this node", name)
 }
 
 // find returns the file with a name, and records that its uploads make progress.
@@ -187,7 +189,7 @@ func (e *entry) detach() file {
 func diskError(err error) error {
 	switch {
 	case durable.IsNoSpace(err):
-		return errmsg.Errorf(catalog.ErrFull, "%v: free up disk space on this node, or upload to another node", err)
+		return errmsg.New(catalog.ErrFull, remedy.Say("free up disk space on this node, or upload to another node"), "%v", err)
 	case errors.As(err, new(*fs.PathError)):
 		return errmsg.Errorf(catalog.ErrUnavailable, "this node's disk is failing: %v", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/validate"
 	"symkeep/node/internal/child"
 )
@@ -133,7 +135,7 @@ func (v *Validator) fetchFile(ctx context.Context, f child.File) (path string, r
 	}
 	b, lookupErr := v.fsm.Blob(f.SHA256)
 	if lookupErr == nil && !b.HasCopy() { // the error must count as an attempt, so it does not wrap err
-		return "", nil, fmt.Errorf("file %q: all replicas are lost: push the file again, then retry the package: %v", f.Path, err)
+		return "", nil, errmsg.New(nil, remedy.Say("push the file again, then retry the package"), "all replicas of %q are lost: %v", f.Path, err)
 	}
 	return "", nil, fmt.Errorf("file %q: %w", f.Path, err)
 }

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // systems are those for which symkeep is released, sorted.
@@ -66,8 +67,8 @@ func (s Installation) OpenProgram(ctx context.Context, system string) (*os.File,
 		p.Size = fi.Size()
 		return f, p, nil
 	}
-	return nil, api.Program{}, errmsg.Errorf(catalog.ErrNotFound, "no symkeep binary for %.40q: this node offers %s; nodes installed from the deb or rpm package offer all platforms",
-		system, strings.Join(names, ", "))
+	return nil, api.Program{}, errmsg.New(catalog.ErrNotFound, remedy.Say("install the nodes from the deb or rpm package, which offers all platforms"),
+		"this node has no symkeep binary for %.40q, only for %s", system, strings.Join(names, ", "))
 }
 
 func (s Installation) path(system string) string {

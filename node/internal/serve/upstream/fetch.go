@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/sys/watchdog"
 	"symkeep/internal/upstream"
@@ -82,7 +83,7 @@ func (s *Service) run(a *attempt) {
 		srv.misses.Add(1)
 		srv.monitor.Record(nil)
 	default:
-		n.reason, n.full = err.Error(), errors.Is(err, catalog.ErrFull)
+		n.reason, n.full = errmsg.Line(err), errors.Is(err, catalog.ErrFull)
 		if outage, ok := errors.AsType[*upstream.OutageError](err); ok {
 			n.outcome, n.until = upstream.Down, time.Now().Add(outage.RetryAfter)
 		}

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
@@ -141,7 +142,7 @@ func (s *Service) askHome(ctx context.Context, p plan, q peerapi.UpstreamQuery) 
 	}
 	result = peerapi.UpstreamResult{}
 	for _, c := range p.choices {
-		a := upstream.Answer{Upstream: c.server.Name, Outcome: upstream.Failed, Reason: err.Error(), Full: errors.Is(err, catalog.ErrFull)}
+		a := upstream.Answer{Upstream: c.server.Name, Outcome: upstream.Failed, Reason: errmsg.Line(err), Full: errors.Is(err, catalog.ErrFull)}
 		if c.skip != "" {
 			a = c.skipped()
 		}

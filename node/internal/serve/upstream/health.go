@@ -10,6 +10,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
 	"symkeep/internal/upstream"
 	"symkeep/node/internal/cluster/members"
@@ -80,7 +81,7 @@ func (s *Service) named(name string) (*server, error) {
 			return srv, nil
 		}
 	}
-	return nil, errmsg.Errorf(catalog.ErrNotFound, "unknown upstream %q: see `symkeep upstream list`", name)
+	return nil, errmsg.New(catalog.ErrNotFound, remedy.ListUpstreams.With(), "there is no upstream named %q", name)
 }
 
 // probe sends a probe, and waits up to a time for its result.
@@ -122,13 +123,13 @@ func (s *Service) Probe(ctx context.Context, n peerapi.UpstreamNotice) (upstream
 	case err == nil:
 		srv.monitor.Passed()
 	case time.Since(start) >= testTimeout:
-		err = fmt.Errorf("%w: it is down or very slow; run `symkeep upstream list` in a few minutes to check its status", err)
+		err = errmsg.New(nil, remedy.Say("run `symkeep upstream list` in a few minutes to check its status"), "%w: it is down or very slow", err)
 	case ctx.Err() == nil:
 		srv.monitor.Record(err)
 	}
 	t := upstream.Test{Node: s.name(), TookMS: time.Since(start).Milliseconds()}
 	if err = cmp.Or(err, s.checkDisk()); err != nil {
-		t.Error = err.Error()
+		t.Error = errmsg.Line(err)
 	}
 	return t, nil
 }
@@ -149,7 +150,7 @@ func (s *Service) Test(ctx context.Context, name string) (tests []upstream.Test,
 		return s.cfg.Peers.ProbeUpstream(ctx, s.cfg.Members.AddrOf(m), notice)
 	}) {
 		if a.Err != nil {
-			a.Value = upstream.Test{Node: a.Member.Name, Error: "the node cannot test it: " + a.Err.Error()}
+			a.Value = upstream.Test{Node: a.Member.Name, Error: "the node cannot test it: " + errmsg.Line(a.Err)}
 		}
 		tests = append(tests, a.Value)
 	}
@@ -167,7 +168,7 @@ func (s *Service) localStates() []upstream.State {
 		st := upstream.State{Name: srv.Name, Hits: srv.hits.Load(), Misses: srv.misses.Load(), Failures: srv.failures.Load(), Files: u.Files, Bytes: u.Bytes}
 		st.Health, st.Reason = srv.monitor.State()
 		if err := s.checkDisk(); err != nil && st.Reason == "" {
-			st.Health, st.Reason = upstream.HealthFailing, err.Error()
+			st.Health, st.Reason = upstream.HealthFailing, errmsg.Line(err)
 		}
 		if st.Reason != "" {
 			st.Nodes = []string{s.name()}

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster"
 	"symkeep/raftfsm"
 )
@@ -66,8 +67,8 @@ func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, err
 		return u, errUnfiltered(u)
 	}
 	if u.HasTokenInURL() && !isStored {
-		return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: the URL contains a token, which would be stored in the catalog and its backups: "+
-			"remove /t/TOKEN, and pass the token with --secret", u.Name)
+		return u, errmsg.New(catalog.ErrInvalid, remedy.Say("remove /t/TOKEN, and pass the token with --secret"),
+			"upstream %s: the URL contains a token, which would be stored in the catalog and its backups", u.Name)
 	}
 	if u.Authority != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(u.Authority)) {
 		return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: the CA file contains no certificate; expected PEM format (-----BEGIN CERTIFICATE-----)", u.Name)
@@ -75,8 +76,8 @@ func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, err
 	for _, name := range []string{u.Secret, u.ProxySecret} {
 		// The operator may have written the secret itself. So it is neither stored nor quoted in the error, which the audit log gets.
 		if _, err := s.cfg.Environment.Secret(name); name != "" && err != nil {
-			return u, errmsg.Errorf(catalog.ErrInvalid, "upstream %s: node %s cannot read a secret with this name: "+
-				"first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME", u.Name, s.Node)
+			return u, errmsg.New(catalog.ErrInvalid, remedy.Say("first add the line NAME SECRET to the --upstream-secrets file on every node, and then pass NAME"),
+				"upstream %s: node %s cannot read a secret with this name", u.Name, s.Node)
 		}
 	}
 	return u, nil
@@ -84,11 +85,11 @@ func (s Settings) CheckUpstream(written catalog.Upstream) (catalog.Upstream, err
 
 // errUnfiltered asks the operator which names an upstream may see.
 func errUnfiltered(u catalog.Upstream) error {
-	advice := render.AdviceBlockNames.Text()
+	advice := remedy.BlockNames.With()
 	if !u.IsPreset() {
-		advice += ", or add --own if the server is yours"
+		advice = remedy.Say("%s, or add --own if the server is yours", advice)
 	}
-	return errmsg.Errorf(catalog.ErrInvalid, "upstream %s would receive the names of your binaries that were never pushed: %s", u.Name, advice)
+	return errmsg.New(catalog.ErrInvalid, advice, "upstream %s would receive the names of your binaries that were never pushed", u.Name)
 }
 
 // RemoveUpstream removes an upstream. Nodes then delete its files from their caches.
@@ -141,7 +142,7 @@ func (s Settings) check(c raftfsm.Command) error {
 	if change, ok := c.(raftfsm.ChangePublicNames); ok {
 		feature = "changing the public names"
 		if unknown := catalog.PublicNames(change.Remove).Without(s.cfg.Catalog.PublicNames()); len(unknown) > 0 {
-			return errmsg.Errorf(catalog.ErrNotFound, "%q is not a public name; see `symkeep upstream public`", unknown[0])
+			return errmsg.New(catalog.ErrNotFound, remedy.Say("see `symkeep upstream public`"), "%q is not a public name", unknown[0])
 		}
 	}
 	if err := raftfsm.CheckAppend(c, s.cfg.Catalog.FeatureLevel()); err != nil {

@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/auth/audit"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/symid"
 	"symkeep/internal/upstream"
 )
@@ -38,7 +39,7 @@ func (s Settings) TestUpstreams(ctx context.Context, r api.TestUpstreamsRequest)
 		}
 	}
 	if r.Name != "" && len(out.Upstreams) == 0 {
-		return out, errmsg.Errorf(catalog.ErrNotFound, "unknown upstream %.64q: see `symkeep upstream list`", r.Name)
+		return out, errmsg.New(catalog.ErrNotFound, remedy.ListUpstreams.With(), "there is no upstream named %.64q", r.Name)
 	}
 	var g errgroup.Group
 	for i := range out.Upstreams {

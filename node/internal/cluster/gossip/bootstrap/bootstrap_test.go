@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/node/internal/cluster/gossip"
 )
 
@@ -118,7 +119,7 @@ func TestDecision(t *testing.T) {
 			responses: map[string]responses{"b": {{Node: b}}, "c": {{Node: c}}, "d": {{Node: d}}}, others: map[string]responses{},
 		}
 		tt.edit(&o)
-		if err := decide(o, nil); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if err := decide(o, nil); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(errmsg.Line(err), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

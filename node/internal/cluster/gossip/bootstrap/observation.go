@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/gossip"
 )
 
@@ -30,13 +32,13 @@ func (o observation) emptyNodes(previous []gossip.Meta) ([]gossip.Meta, error) {
 	}
 	// A hostname can stop resolving to a node that is down, and then all of its remaining addresses respond.
 	if nominee := firstFounder(previous); isFounder(nominee) && !contains(listed, nominee.NodeID) && len(listed) < len(previous) {
-		return nil, fmt.Errorf("node %s is no longer at the join addresses, but may have created the cluster: start it again, or restart the waiting nodes if it is permanently lost",
-			nominee.Name)
+		return nil, errmsg.New(nil, remedy.Say("start it again, or restart the waiting nodes if it is permanently lost"),
+			"node %s is no longer at the join addresses, but may have created the cluster", nominee.Name)
 	}
 	return listed, nil
 }
 
-const ifDisksAreLost = "; if the disks of most voters are empty, run `symkeep cluster recover` on a node that still has its data"
+var ifDisksAreLost = remedy.Say("if the disks of most voters are empty, run `symkeep cluster recover` on a node that still has its data")
 
 // isEmptied reports whether an empty node is running in the place of a dead member.
 func (o observation) isEmptied(member gossip.Peer) bool {
@@ -47,26 +49,27 @@ func (o observation) isEmptied(member gossip.Peer) bool {
 func (o observation) checkNoCluster() error {
 	members := slices.DeleteFunc(slices.Clone(o.peers), gossip.Peer.Joiner)
 	if i := slices.IndexFunc(members, isLive); i >= 0 {
-		return fmt.Errorf("node %s belongs to cluster %s, waiting to join it%s", members[i].Name, members[i].ClusterID, ifDisksAreLost)
+		return errmsg.New(nil, ifDisksAreLost, "node %s belongs to cluster %s, waiting to join it", members[i].Name, members[i].ClusterID)
 	}
 	for _, p := range members {
 		if !o.isEmptied(p) {
-			return fmt.Errorf("node %s belongs to cluster %s, but is down: start it again, or restart the waiting nodes if that cluster is permanently lost", p.Name, p.ClusterID)
+			return errmsg.New(nil, remedy.Say("start it again, or restart the waiting nodes if that cluster is permanently lost"),
+				"node %s belongs to cluster %s, but is down", p.Name, p.ClusterID)
 		}
 	}
 	if len(members) > 0 {
-		return fmt.Errorf("node %s belonged to cluster %s, but its disk is empty now: if another member still has its data, run `symkeep cluster recover` there and start it; "+
-			"otherwise restart the waiting nodes to create a new cluster", members[0].Name, members[0].ClusterID)
+		return errmsg.New(nil, remedy.Say("if another member still has its data, run `symkeep cluster recover` there and start it; otherwise restart the waiting nodes to create a new cluster"),
+			"node %s belonged to cluster %s, but its disk is empty now", members[0].Name, members[0].ClusterID)
 	}
 	for _, survey := range []map[string][]gossip.Response{o.responses, o.others} {
 		for seed, responses := range survey {
 			if i := slices.IndexFunc(responses, func(r gossip.Response) bool { return r.Cluster != "" }); i >= 0 {
-				return fmt.Errorf("cluster %s already exists at %s, waiting to join it%s", responses[i].Cluster, seed, ifDisksAreLost)
+				return errmsg.New(nil, ifDisksAreLost, "cluster %s already exists at %s, waiting to join it", responses[i].Cluster, seed)
 			}
 		}
 	}
 	if o.called {
-		return errors.New("members of an existing cluster are connecting to this node, waiting to join it" + ifDisksAreLost)
+		return errmsg.New(nil, ifDisksAreLost, "members of an existing cluster are connecting to this node, waiting to join it")
 	}
 	return nil
 }
@@ -106,7 +109,7 @@ func (o observation) founders() []gossip.Meta {
 func (o observation) responders() (listed []gossip.Meta, err error) {
 	for _, seed := range slices.Sorted(maps.Keys(o.responses)) {
 		if err := seedError(o.responses[seed]); err != nil {
-			return nil, fmt.Errorf("waiting for %s to respond: %v", seed, err)
+			return nil, fmt.Errorf("waiting for %s to respond: %w", seed, err)
 		}
 		for _, r := range o.responses[seed] {
 			if r.Err != nil {
@@ -114,7 +117,7 @@ func (o observation) responders() (listed []gossip.Meta, err error) {
 			}
 			node, known := o.identify(r)
 			if !known { // it could not join the new cluster
-				return nil, fmt.Errorf("waiting for gossip from %s; if this persists, check that node's --advertise", seed)
+				return nil, errmsg.New(nil, remedy.Say("if this persists, check that node's --advertise"), "waiting for gossip from %s", seed)
 			}
 			if !contains(listed, node.NodeID) {
 				listed = append(listed, node)
@@ -143,7 +146,7 @@ func (o observation) checkOthers() error {
 		err := seedError(responses)
 		var lookup *net.DNSError
 		if noSuchHost := errors.As(err, &lookup) && lookup.IsNotFound; err != nil && !noSuchHost {
-			return fmt.Errorf("waiting for all nodes at %s to respond: %v", addr, err)
+			return fmt.Errorf("waiting for all nodes at %s to respond: %w", addr, err)
 		}
 	}
 	return nil
@@ -154,14 +157,15 @@ func (o observation) checkChosen(listed []gossip.Meta) error {
 	const sameLists = "list all initial nodes in --join on every node"
 	others := slices.DeleteFunc(slices.Clone(listed), func(m gossip.Meta) bool { return m.NodeID == o.self.NodeID })
 	if found, expect := len(others)+1, int(o.self.Bootstrap.Expect); found < expect {
-		return fmt.Errorf("found %d of the %d nodes that --bootstrap-expect requires: %s", found, expect, sameLists)
+		return errmsg.New(nil, remedy.Say("%s", sameLists), "found %d of the %d nodes that --bootstrap-expect requires", found, expect)
 	}
 	if first := firstFounder(others); isFounder(first) && compareFounders(first, o.self) < 0 {
-		return fmt.Errorf("waiting for node %s, which creates the cluster once all nodes have been empty for %s; if this persists, see its log", first.Name, quietPeriod)
+		return errmsg.New(nil, remedy.Say("if this persists, see its log"),
+			"waiting for node %s, which creates the cluster once all nodes have been empty for %s", first.Name, quietPeriod)
 	}
 	for _, m := range others {
 		if isFounder(m) && m.Bootstrap.Nominee == "" {
-			return fmt.Errorf("waiting for node %s to confirm that all nodes are empty; if this persists, see its log", m.Name)
+			return errmsg.New(nil, remedy.Say("if this persists, see its log"), "waiting for node %s to confirm that all nodes are empty", m.Name)
 		}
 	}
 	nominatesSelf := func(m gossip.Meta) bool { return m.Bootstrap.Nominee == o.self.NodeID }
@@ -175,7 +179,8 @@ func (o observation) checkChosen(listed []gossip.Meta) error {
 		}
 		// A founder that this node doesn't list may nominate any node that it does list, because that node won't be chosen.
 		if contains(others, m.NodeID) || !contains(others, nominee) {
-			return fmt.Errorf("node %s expects another node to create the cluster, because its join addresses differ: %s", m.Name, sameLists)
+			return errmsg.New(nil, remedy.Say("%s", sameLists),
+				"node %s expects another node to create the cluster, because its join addresses differ", m.Name)
 		}
 	}
 	return nil

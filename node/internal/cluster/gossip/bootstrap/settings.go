@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 	"symkeep/node/internal/cluster/gossip"
 )
 
@@ -54,5 +56,6 @@ func checkConflict(self, other gossip.Meta) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("the nodes' flags differ: node %s %s; no cluster is created until you restart them with the same flags", other.Name, difference)
+	return errmsg.New(nil, remedy.Say("restart them with the same flags"),
+		"no cluster is created, because the nodes' flags differ: node %s %s", other.Name, difference)
 }

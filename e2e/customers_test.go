@@ -101,7 +101,7 @@ func TestLimitHints(t *testing.T) {
 		do(0, "served", "find", scopePDB(i))
 		do(1, "never seen", "find", "--as", "team", scopePDB(i))
 	}
-	for token, says := range map[string]string{admin: "no token has this ID", reader: "operator"} {
+	for token, says := range map[string]string{admin: "no token has the ID", reader: "operator"} {
 		if r := symkeep(t, "find", "--as", "nobody", scopePDB(1), "--server", "http://_:"+token+"@"+n.http); r.code == 0 || !strings.Contains(r.stderr, says) {
 			t.Errorf("find --as: exit status %d, want an error with %q: %s", r.code, says, r.stderr)
 		}

@@ -103,7 +103,7 @@ func wantRefusal(t *testing.T, n *node, says string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hasRemedy := strings.Contains(string(log), "at level 19: stop all nodes") && strings.Contains(string(log), "`symkeep cluster feature raise` to reach level 20")
+	hasRemedy := strings.Contains(string(log), "at level 19\nhint: stop all nodes") && strings.Contains(string(log), "`symkeep cluster feature raise` to reach level 20")
 	if status := n.cmd.ProcessState.ExitCode(); status != 1 || !hasRemedy || !strings.Contains(string(log), says) {
 		t.Fatalf("%s exited with %d, want 1, the remedy and %q", n.name, status, says)
 	}

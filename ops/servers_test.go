@@ -13,6 +13,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/auth/access"
+	"symkeep/internal/errmsg"
 	"symkeep/ops"
 )
 
@@ -51,7 +52,7 @@ func TestTokenFile(t *testing.T) {
 		}
 		clients, err := servers.Dial()
 		if tt.want != "" {
-			if ops.ExitCode(err) != ops.ExitUsage || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), secret[4:20]) {
+			if ops.ExitCode(err) != ops.ExitUsage || !strings.Contains(errmsg.Line(err), tt.want) || strings.Contains(errmsg.Line(err), secret[4:20]) {
 				t.Errorf("%s: %v, want a usage error with %q", tt.name, err, tt.want)
 			}
 			continue

@@ -68,7 +68,7 @@ func TestAddRefusesBeforeSending(t *testing.T) {
 		"import --follow":           {"sdk", `\\server\symbols`},
 		"a file share":              {"sdk", "smb://me:hunter2@server/symbols"},
 		"or directory":              {`S:\symbols`},
-		"a private bucket":          {"sdk", "https://example.org/store?sv=1&sig=hunter2"},
+		"mount the bucket":          {"sdk", "https://example.org/store?sv=1&sig=hunter2"},
 		"without a scheme":          {"sdk", "https://example.org", "--allow-host", "https://me:hunter2@example.org"},
 		"only portable PDBs":        {"debian", "--needs-checksum"},
 		"--only is empty":           {"microsoft", "--only", ""},

@@ -21,7 +21,7 @@ func TestSyntaxErrors(t *testing.T) {
 		"a:\n  - b: 1\n    c: 2\n\n   d: 3\ne: 4\n": "line 5: did not find",
 		"a: [1,\n  2]\nb: \"c\nd: e\n":              "line 3: found unexpected end",
 		"a: 1\nb: \x01\n":                           "line 2: control characters",
-		"```yaml\na: 1\n```":                        "line 1: found character that cannot start any token: remove the Markdown",
+		"```yaml\na: 1\n```":                        "line 1: found character that cannot start any token; remove the Markdown",
 		"a:\u00a01\nb: 2\n":                         "no-break spaces",
 		"a: 1\nb: \"D:\\symbols\"\n":                "line 2: found unknown escape character; backslashes",
 		"a: b\nc: \xe9\n":                           "line 2: not UTF-8",

@@ -66,7 +66,8 @@ type Acceptances struct {
 	Matches []PatternMatches `json:"matches,omitempty"`
 	Checked []string         `json:"checked,omitempty"` // the most recently pushed versions, in which the matches were counted
 
-	Reach string `json:"reach,omitempty"` // after gaps were accepted: the versions to which that applies, as sentences
+	Reach       string        `json:"reach,omitempty"`       // after gaps were accepted: the versions to which that applies, as sentences
+	ReachAdvice remedy.Remedy `json:"reach_advice,omitzero"` // Reach, for a terminal and for a page
 
 	Warning string `json:"warning,omitempty"` // after gaps were accepted for a product that has no packages yet
 }

@@ -91,6 +91,8 @@ type CrashGroups struct {
 	Lacking []StackModule `json:"lacking_modules,omitempty"`
 	Notes   []string      `json:"notes,omitempty"`  // the first different ones
 	Behind  string        `json:"behind,omitempty"` // as in Stacks
+
+	Advisories Advisories `json:"advisories,omitempty"` // the parts of notes that end with a remedy
 }
 
 // A CrashGroup has the crashes with one signature.

@@ -25,6 +25,8 @@ type Error struct {
 	Text   string        `json:"text,omitempty"`  // what happened
 	Remedy remedy.Remedy `json:"remedy,omitzero"` // what to do
 
+	Cause string `json:"cause,omitempty"` // the text without the name of the uploaded file with which it begins
+
 	Status int `json:"-"`
 
 	miss missHeaders
@@ -95,6 +97,9 @@ func NewError(err error, node string) *Error {
 	}
 	e := &Error{Code: CodeInternal, Node: node, Status: http.StatusInternalServerError}
 	e.Reword(err.Error(), errmsg.RemedyOf(err))
+	if about, ok := errors.AsType[*FileError](err); ok {
+		e.Cause = about.Err.Error()
+	}
 	for _, c := range codes {
 		if errors.Is(err, c.err) {
 			e.Code, e.Status = c.code, c.status

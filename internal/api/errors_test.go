@@ -12,6 +12,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 )
 
 func TestErrorsSurviveTheWire(t *testing.T) {
@@ -71,5 +72,12 @@ func TestClientOfSomethingElse(t *testing.T) {
 		if _, err := api.NewClient(bad); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("NewClient(%q) = %v, want ErrInvalid", bad, err)
 		}
+	}
+}
+
+func TestCauseOmitsTheFile(t *testing.T) {
+	e := api.NewError(&api.FileError{File: "a: b.zip", Err: errmsg.Errorf(catalog.ErrInvalid, "it is empty")}, "n1")
+	if e.Text != "a: b.zip: it is empty" || e.Cause != "it is empty" || e.Code != api.CodeInvalid {
+		t.Errorf("error = %#v, want an invalid file with its cause", *e)
 	}
 }

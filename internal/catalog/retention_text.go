@@ -15,19 +15,31 @@ import (
 // maxRuleText bounds the text of a retention rule, in bytes.
 const maxRuleText = 8 << 10
 
+// A RuleError says what is wrong with the text of a retention rule.
+type RuleError struct {
+	Rule string
+	Err  error
+}
+
+// Error quotes the start of the rule.
+func (e *RuleError) Error() string { return fmt.Sprintf("retention rule %.80q: %v", e.Rule, e.Err) }
+
+// Unwrap returns Err.
+func (e *RuleError) Unwrap() error { return e.Err }
+
 // ParseRetentionRules reads one rule as people type it: fields of the form NAME=VALUE, and forever. A name with blanks needs
 // quotes. A list of products, branches or versions results in one rule for each of them, which has the same effect. It also reads what
 // RetentionRule.String writes. Errors wrap ErrInvalid.
 func ParseRetentionRules(text string) ([]RetentionRule, error) {
 	if len(text) > maxRuleText {
-		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.40q: too long (%d bytes); the limit is %d", text, len(text), maxRuleText)
+		return nil, &RuleError{text, errmsg.Errorf(ErrInvalid, "too long (%d bytes); the limit is %d", len(text), maxRuleText)}
 	}
 	p := ruleParser{rest: invisible.Replace(text), products: []string{""}, branches: []string{""}, versions: []string{""}}
 	if err := p.parse(); err != nil {
-		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.80q: %w", text, err)
+		return nil, &RuleError{text, errmsg.Errorf(ErrInvalid, "%w", err)}
 	}
 	if n := len(p.products) * len(p.branches) * len(p.versions); n > MaxRetentionRules {
-		return nil, errmsg.Errorf(ErrInvalid, "retention rule %.80q: its lists expand to %d rules; the limit is %d", text, n, MaxRetentionRules)
+		return nil, &RuleError{text, errmsg.Errorf(ErrInvalid, "its lists expand to %d rules; the limit is %d", n, MaxRetentionRules)}
 	}
 	var rules []RetentionRule
 	for _, p.rule.Product = range p.products {

@@ -89,7 +89,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("warning", f.Found+"; "+f.Do)
 	}
 	for _, p := range st.Revived {
-		row("purged", PackageNames([]catalog.PackageName{p})+" is being served although the bucket's previous owner purged it: purge it again")
+		row("purged", PackageNames([]catalog.PackageName{p})+" is being served although the backup location's previous owner purged it: purge it again")
 	}
 	for _, p := range st.Problems {
 		if stopped == nil || p != stopped.String() {
@@ -155,7 +155,7 @@ type BucketFault struct {
 const seeBucketStatus = "see `symkeep bucket status` for progress and errors"
 
 // MissedObjects is the message for a bucket from which objects have disappeared (catalog.Bucket.Missed).
-const MissedObjects = "objects are missing from the bucket, so a restore may be incomplete until the next backup finishes"
+const MissedObjects = "objects are missing from the backup location, so a restore may be incomplete until the next backup finishes"
 
 // BucketFaults returns the reasons why the backup is not ok, the most important first.
 func BucketFaults(b api.BucketStatus) (faults []BucketFault) {

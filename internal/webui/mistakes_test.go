@@ -6,7 +6,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 // These tests make the mistakes of visitors, and open pages at a bad time.
@@ -108,7 +108,8 @@ func TestAcceptWithoutComparison(t *testing.T) {
 	f := wellAPI()
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Gaps: gaps}
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{}
-	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{Reach: render.AdviceAcceptEverywhere.Text("shop 'Linux x64/shop'") + "."}
+	reach := remedy.AcceptEverywhere.With("shop 'Linux x64/shop'")
+	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{Reach: reach.Text, ReachAdvice: reach}
 	form := "product=shop&version=2&gaps=" + checksum(gaps)
 	wantPage(t, f.submit(releasesPath+"/accept", form), 200, "click Accept matching gaps below", "!`", "!default comparison")
 	wantPage(t, f.submit(releasesPath+"/accept", form+"&previous=none"), 200, "notice warn", "default comparison", `value="none"`)

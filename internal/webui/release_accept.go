@@ -79,7 +79,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	stored, err := u.api.AcceptGaps(r.Context(), q)
 	o.Text = "Saved " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
 	if stored.Reach != "" {
-		o.Text += " " + render.ForPage(stored.Reach)
+		o.Text += " " + stored.ReachAdvice.Page()
 	}
 	if err == nil && check.Previous != "" && q.Gaps != nil {
 		o.Warnings = u.defaultCheckWarnings(r, q)

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -10,7 +11,6 @@ import (
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
-	"symkeep/internal/sys/lazyre"
 )
 
 // A ruleRow has the fields of one retention rule, as the visitor has typed them.
@@ -156,13 +156,13 @@ func (r *ruleRow) rule() string {
 	case !limited && !r.Forever:
 		r.Error = "This rule would keep nothing.\nEnter at least one number, or check Keep forever."
 	case err != nil:
-		r.Error = sentence(quotedRule().ReplaceAllString(message(err), ""))
+		if e, ok := errors.AsType[*catalog.RuleError](err); ok { // the visitor has not typed the rule in that form
+			err = e.Err
+		}
+		r.Error = ruleError(err)
 	}
 	return text
 }
-
-// quotedRule matches the start of an error that repeats a rule in the form of the command line, which the visitor has not typed.
-var quotedRule = lazyre.New(`^retention rule "(?:[^"\\]|\\.)*": `)
 
 func ruleError(err error) string { return sentence(message(err)) }
 

@@ -67,7 +67,7 @@ func (g *Groups) Add(file string, s *api.Stacks) {
 	crash.Info.Thread, sig.Thread = nil, 0 // OnlyCause has changed them
 	group := api.CrashGroup{Signature: sig, Example: api.CrashExample{File: file, Stack: stack}, Crashes: []api.GroupedCrash{crash}}
 	group.Paths, group.Signature.Path = [][]api.Place{sig.Path}, nil
-	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: s.Notes, Behind: s.Behind})
+	g.Merge(api.CrashGroups{Groups: []api.CrashGroup{group}, Lacking: lacking, Notes: s.Notes, Advisories: s.Advisories, Behind: s.Behind})
 }
 
 // Fail adds a file that is or may contain a crash, but has no stacks. The problem may begin with the name of the file.
@@ -97,7 +97,8 @@ func (g *Groups) Merge(other api.CrashGroups) {
 	}
 	for _, note := range other.Notes {
 		if len(all.Notes) < maxNotes && !slices.Contains(all.Notes, note) {
-			all.Notes = append(all.Notes, note)
+			parts := other.Advisories.Of(note)
+			all.Notes = append(all.Notes, all.Advisories.Add(parts.Text, parts.Remedy))
 		}
 	}
 }

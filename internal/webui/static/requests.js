@@ -37,9 +37,9 @@ async function callAPI(method, path, options) {
   throw Object.assign(new Refusal(response?.error ? twoLines(response.error) : `The server responded with status ${status}.`), {status});
 }
 
-// twoLines returns what happened and, on its own line, what to do.
-function twoLines({message, text = message, remedy}) {
-  return remedy ? `${sentence(text)}\n${sentence(remedy.page ?? remedy.text)}` : text;
+// twoLines returns what happened and, on its own line, what to do. It leaves out the name of the archive that a script has built.
+function twoLines({message, text = message, cause = text, remedy}) {
+  return remedy ? `${sentence(cause)}\n${sentence(remedy.page ?? remedy.text)}` : cause;
 }
 
 // checkLogin throws if a form could not be sent now.

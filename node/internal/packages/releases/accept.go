@@ -80,7 +80,8 @@ func (s *Service) AcceptGaps(ctx context.Context, q api.AcceptRequest) (api.Acce
 	}
 	result := api.Acceptances{Acceptances: list, Warning: warning}
 	if len(q.Gaps) > 0 {
-		result.Reach = describeReach(q, list)
+		result.ReachAdvice = describeReach(q, list)
+		result.Reach = result.ReachAdvice.Text
 	}
 	if len(q.Patterns) > 0 && warning == "" {
 		result.Matches, result.Checked, err = s.countMatches(ctx, q.Product, q.Patterns)

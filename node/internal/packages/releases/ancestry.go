@@ -9,6 +9,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/numbering"
 )
 
@@ -76,7 +77,7 @@ func isNextFullRelease(v, partial, before numbering.Rank) bool {
 }
 
 // describeReach says which versions new scoped acceptances apply to, and how to accept their files everywhere.
-func describeReach(q api.AcceptRequest, list []catalog.Acceptance) string {
+func describeReach(q api.AcceptRequest, list []catalog.Acceptance) remedy.Remedy {
 	accepting := numbering.ParseDescribed(catalog.VersionKey(q.Product, q.Version))
 	var patterns []string
 	isPartial := false
@@ -96,9 +97,9 @@ func describeReach(q api.AcceptRequest, list []catalog.Acceptance) string {
 	}
 	slices.Sort(patterns)
 	if patterns = slices.Compact(patterns); len(patterns) > render.MaxAcceptedFiles {
-		return reach
+		return remedy.Say("%s", reach)
 	}
-	return reach + " " + render.AdviceAcceptEverywhere.Text(render.AcceptArguments(q.Product, patterns...)) + "."
+	return remedy.Say("%s %s", reach, remedy.AcceptEverywhere.With(render.AcceptArguments(q.Product, patterns...)))
 }
 
 // descends reports whether a version is the accepting one or one of its descendants.

@@ -120,11 +120,11 @@ func (g *Ingester) whileRenewing(ctx context.Context, id catalog.PackageID, work
 func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Archive, body io.Reader) (api.ArchiveResponse, error) {
 	path, size, err := dir.Keep(requestBody{body})
 	if err != nil {
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, diskError(err))
+		return api.ArchiveResponse{}, archiveError(a.Name, diskError(err))
 	}
 	endTurn, err := g.awaitTurn(ctx) // only now, so that slow clients do not block others
 	if err != nil {
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
+		return api.ArchiveResponse{}, archiveError(a.Name, err)
 	}
 	defer endTurn()
 	members, err := expandFile(ctx, dir, a.Name, path, size)
@@ -138,9 +138,9 @@ func (g *Ingester) addArchive(ctx context.Context, dir *extract.Dir, a upload.Ar
 	total, err := g.addMembers(ctx, a.Package, members)
 	switch {
 	case errors.Is(err, catalog.ErrInvalid): // the error already says what to do
-		return api.ArchiveResponse{}, fmt.Errorf("archive %q: %w", a.Name, err)
+		return api.ArchiveResponse{}, archiveError(a.Name, err)
 	case err != nil:
-		return api.ArchiveResponse{}, errmsg.New(nil, remedy.Say("upload it again"), "archive %q: %w", a.Name, err)
+		return api.ArchiveResponse{}, errmsg.Advise(archiveError(a.Name, err), remedy.Say("upload it again"))
 	}
 	return archiveResponse(a.Package, total, members, held), nil
 }
@@ -166,7 +166,7 @@ func expand(ctx context.Context, dir *extract.Dir, name string, archive *io.Sect
 	case errors.Is(err, validate.ErrNoSymbols):
 		return members, nil // an agent ignores such files, too
 	case err != nil:
-		return nil, fmt.Errorf("archive %q: %w", name, unpackError(err))
+		return nil, archiveError(name, unpackError(err))
 	}
 	for i, m := range members {
 		members[i].Ignored = m.Ignored || validate.EmptyProgram(validate.File{Path: m.Path, Size: m.Size})
@@ -222,7 +222,7 @@ func checkMembers(name string, members []extract.File) error {
 		return nil
 	}
 	text := strings.Join(reasons[:min(len(reasons), maxRefused)], "; ")
-	return errmsg.Errorf(catalog.ErrInvalid, "archive %q: no files were added, because %d of them cannot be stored in a package: %s", name, len(reasons), text)
+	return archiveError(name, errmsg.Errorf(catalog.ErrInvalid, "no files were added, because %d of them cannot be stored in a package: %s", len(reasons), text))
 }
 
 // storeMembers stores a blob for every useful file. It returns which of the blobs the cluster already had.
@@ -373,4 +373,9 @@ func kindOf(m extract.File) catalog.FileKind {
 		return catalog.KindUnknown
 	}
 	return m.Identity.Kind
+}
+
+// archiveError keeps the name of an archive apart from the cause, because the Upload page builds archives that its user never sees.
+func archiveError(name string, cause error) error {
+	return &api.FileError{File: fmt.Sprintf("archive %q", name), Err: cause}
 }

@@ -117,7 +117,7 @@ func (u uploader) refused() {
 	}
 	u.choose("refused", nil)
 	u.do("full disk", drop(large), chromedp.WaitVisible(`//*[@id="chosen"][contains(., "TiB")]`), chromedp.Click("#upload button"), chromedp.WaitVisible("#failure"))
-	if got := u.text("#failure"); !strings.Contains(got, "free up or add disk space") {
+	if got := u.text("#failure"); !strings.Contains(got, ".\nFree up or add disk space") {
 		u.Errorf("full disk: the page says %q", got)
 	}
 }

@@ -95,6 +95,7 @@ var templateFuncs = template.FuncMap{
 	"stamp":    render.Stamp,
 	"asset":    assetPath,
 	"prose":    prose,
+	"advised":  pageTexts,
 	"names":    render.FirstNames,
 	"build":    newBuildView,
 	"releases": render.PinnedReleases,

@@ -85,6 +85,7 @@ func DefaultConfig() Config {
 // Validate reports every problem at once; errors wrap ErrUsage.
 func (c Config) Validate() error {
 	var errs []error
+	var missing []string
 	for _, t := range []struct {
 		what, text string
 		limit      int
@@ -95,7 +96,8 @@ func (c Config) Validate() error {
 		{"comment", c.Comment, catalog.MaxComment, false},
 	} {
 		if t.need && strings.TrimSpace(t.text) == "" {
-			errs = append(errs, errmsg.New(nil, remedy.Say("set --%s", t.what), "%s is empty", t.what))
+			errs = append(errs, fmt.Errorf("%s is empty", t.what))
+			missing = append(missing, "--"+t.what)
 		}
 		errs = append(errs, catalog.CheckText(t.what, t.text, t.limit))
 	}
@@ -115,7 +117,10 @@ func (c Config) Validate() error {
 	if c.Probe < 10*time.Millisecond {
 		errs = append(errs, fmt.Errorf("probe interval %s is too short, the minimum is 10ms", c.Probe))
 	}
-	if err := errors.Join(errs...); err != nil {
+	switch err := errors.Join(errs...); {
+	case missing != nil:
+		return errmsg.New(ErrUsage, remedy.Say("set %s", strings.Join(missing, " and ")), "%v", err)
+	case err != nil:
 		return errmsg.Errorf(ErrUsage, "%v", err)
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -234,7 +233,7 @@ func outcomeName(end ending, err error) string {
 		}
 		return "unknown"
 	}
-	if err != nil && strings.Contains(err.Error(), "conflict") {
+	if errors.Is(err, catalog.ErrConflict) {
 		return "conflict"
 	}
 	return "refused"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/errmsg"
 )
 
 // remove deletes a package once.
@@ -26,7 +27,7 @@ func (c *client) remove(ctx context.Context, p *pkg) ending {
 
 // isPinned reports whether a pin has prevented a delete. In a cluster with retention rules, an undelete pins its package.
 func isPinned(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "symkeep package unpin")
+	return err != nil && strings.Contains(errmsg.Line(err), "symkeep package unpin")
 }
 
 // restore undeletes a package once.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -129,8 +128,8 @@ func (a Access) OpenSources() string {
 	return "anyone can read source files without a token; to require one, run `symkeep cluster access --sources token`"
 }
 
-// Bypass returns a warning if requests without a token can read the source files or lists that a scope hides, or else an empty text.
-func (a Access) Bypass(s Scope) string {
+// Bypass returns a warning and its remedy if requests without a token can read the source files or lists that a scope hides.
+func (a Access) Bypass(s Scope) (found, do string) {
 	flags := ""
 	if s.Limited() && !a.API {
 		flags = " --api token"
@@ -139,18 +138,25 @@ func (a Access) Bypass(s Scope) string {
 		flags += " --sources token"
 	}
 	if flags == "" {
-		return ""
+		return "", ""
 	}
-	return "the token's scope has no effect while anyone can read without a token: run `symkeep cluster access" + flags + "`; file shares never check tokens"
+	return "the token's scope has no effect while anyone can read without a token", "run `symkeep cluster access" + flags + "`; file shares never check tokens"
 }
 
-// GrantBypass is like Bypass, but also covers the push-only restriction.
+// GrantBypass is like Bypass, but also covers the push-only restriction, and returns one text.
 func (a Access) GrantBypass(g Grant) string {
+	if found, do := a.grantBypass(g); found != "" {
+		return found + ": " + do
+	}
+	return ""
+}
+
+func (a Access) grantBypass(g Grant) (found, do string) {
 	if g.Role == RolePushOnly && !a.API {
-		return "the push-only role has no effect while anyone can delete packages without a token: run `symkeep cluster access --api token`"
+		return "the push-only role has no effect while anyone can delete packages without a token", "run `symkeep cluster access --api token`"
 	}
 	if g.Role != RoleReader { // the products of a pusher still limit its changes
-		return ""
+		return "", ""
 	}
 	return a.Bypass(g.Scope())
 }
@@ -158,12 +164,12 @@ func (a Access) GrantBypass(g Grant) string {
 // FirstBypass returns GrantBypass in two parts, for the first valid token or rule that has one. Otherwise both parts are empty.
 func (a Access) FirstBypass(tokens []Token, rules map[string]JobRule, now time.Time) (found, do string) {
 	for _, t := range tokens {
-		if found, do, open := strings.Cut(a.GrantBypass(t.Grant), ": "); open && !t.Expired(now) {
+		if found, do := a.grantBypass(t.Grant); found != "" && !t.Expired(now) {
 			return fmt.Sprintf("token %s (%s): %s", t.ID(), t.Label, found), do
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(rules)) {
-		if found, do, open := strings.Cut(a.GrantBypass(rules[id].Grant), ": "); open {
+		if found, do := a.grantBypass(rules[id].Grant); found != "" {
 			return "rule " + id + ": " + found, do
 		}
 	}

@@ -43,7 +43,7 @@ func TestBypassWarning(t *testing.T) {
 		{catalog.Access{API: true, Sources: true}, noSources, ""},
 		{catalog.Access{API: true, Debuggers: true}, product, ""},
 	} {
-		warning := tt.access.Bypass(tt.scope)
+		_, warning := tt.access.Bypass(tt.scope)
 		if got := strings.Join(flag.FindAllString(warning, -1), " "); got != tt.flags {
 			t.Errorf("Bypass(%+v) with %+v = %q, want the flags %q", tt.scope, tt.access, warning, tt.flags)
 		}

@@ -41,8 +41,10 @@ type Refusal struct {
 	Err error  // wraps the answer of the relay, a *textproto.Error
 }
 
+// Error returns the recipient and the answer.
 func (r Refusal) Error() string { return r.To + ": " + r.Err.Error() }
 
+// Unwrap returns Err.
 func (r Refusal) Unwrap() error { return r.Err }
 
 // Send hands m to the relay for all recipients but m.Told, and returns once the relay has answered 250 to the whole

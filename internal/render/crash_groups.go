@@ -162,9 +162,3 @@ func CrashTime(i api.CrashInfo) string {
 func joinSet(separator string, texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(t string) bool { return t == "" }), separator)
 }
-
-// WithoutExpected shortens an error of the form "found X, expected Y" to its first part, for lists of skipped files.
-func WithoutExpected(problem string) string {
-	found, _, _ := strings.Cut(problem, " expected ")
-	return strings.TrimRight(found, ",:;")
-}

@@ -192,7 +192,7 @@ func (a *Findings) Groups() (groups []Group) {
 		usual := catalog.MessageParts{Advice: g.check.Advice}.Accepting("PRODUCT FILE")
 		advice := cmp.Or(g.fullAdvice(), FindingAdvice(usual))
 		out.Advice, out.PageAdvice = advice.Text, advice.Page()
-		out.Summary, _, _ = strings.Cut(g.check.Summary, "; ")
+		out.Summary = validate.Title(g.check.Code)
 		for _, n := range g.named {
 			out.Found = append(out.Found, joinSet(": ", n.path, n.found))
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/validate"
 )
 
 // Indent is the number of blanks before the lines below a title.
@@ -196,7 +197,7 @@ func (g *group) title() Paragraph {
 	if g.findings > g.files {
 		p.Title += ", " + Count(g.findings, "finding")
 	}
-	if summary, _, _ := strings.Cut(g.check.Summary, "; "); summary != "" {
+	if summary := validate.Title(g.check.Code); summary != "" {
 		p.Summary = ": " + summary
 	}
 	return p

@@ -11,7 +11,7 @@ import (
 // wants less memory than the file has bytes limits n itself.
 func Read(r io.ReaderAt, size, off, n int64, what string, kind error) ([]byte, error) {
 	if off < 0 || n < 0 || off > size || n > size-off {
-		return nil, &FormatError{Off: off, What: what, Found: fmt.Sprintf("the end at %d", size), Want: fmt.Sprintf("%d bytes", n), Kind: kind}
+		return nil, EndsAt(size, kind, off, what, fmt.Sprintf("%d bytes", n))
 	}
 	b := make([]byte, n)
 	if m, err := r.ReadAt(b, off); int64(m) < n {

@@ -31,6 +31,8 @@ type FormatError struct {
 	Kind  error
 	Whole int64 // bytes that the file has by its headers; 0 if it is not cut off, or they do not tell
 	Least bool  // it may have more than Whole
+	Short bool  // the data ends before What is complete
+	End   int64 // offset at which it ends, if Short
 }
 
 // maxWhole is more than any symbol file has: a larger size is a damaged number.
@@ -47,8 +49,12 @@ func (e *FormatError) WithWhole(size int64, whole uint64) *FormatError {
 // CutOff returns the error of a file of size bytes that ends before what is complete. By its
 // headers it has whole bytes.
 func CutOff(kind error, size, whole int64, what string) *FormatError {
-	e := &FormatError{Off: size, What: what, Found: fmt.Sprintf("the end at %d", size), Want: fmt.Sprintf("%d bytes", whole), Kind: kind}
-	return e.WithWhole(size, uint64(whole))
+	return EndsAt(size, kind, size, what, fmt.Sprintf("%d bytes", whole)).WithWhole(size, uint64(whole))
+}
+
+// EndsAt returns the error of a structure at off whose data ends too early.
+func EndsAt(end int64, kind error, off int64, what, want string) *FormatError {
+	return &FormatError{Off: off, What: what, Found: fmt.Sprintf("the end at %d", end), Want: want, Kind: kind, Short: true, End: end}
 }
 
 // Error returns "what at 0xoff: found x, wanted y: kind".

@@ -13,6 +13,17 @@ type Code struct {
 	Advice   string // what to do, one sentence without a full stop; empty if nothing
 }
 
+// details continue the summaries of some codes in the reference, but not in the headings of a report.
+var details = map[string]string{
+	"GEN-EXT":     "a PDB is named like a binary, or another kind of file is named like a PDB",
+	"GEN-DUP":     "this is only informational for identical files, for installed copies of ELF and Mach-O binaries, and for variants of a binary from an earlier package",
+	"GEN-INDEX":   "an invalid entry is only a warning",
+	"GEN-ALIAS":   "upstreams receive neither name",
+	"GEN-NOLINES": "reported if no binary in the package has any, or for each binary with `symkeep push --require lines`, unless an earlier package provides the line information",
+	"GEN-PRIVATE": "reported only with --require stripped, which makes it an error",
+	"ELF-TRUNC":   "only a warning if it declares no sections, build ID or dynamic segment, like vendor firmware",
+}
+
 // Codes lists every check, in the order of the documentation page.
 var Codes = []Code{
 	{"GEN-EMPTY", catalog.Error, noSymbols | Unserved | Lost, "the file is empty", "Rebuild it, and check whether the build step that writes it failed or the disk was full"},
@@ -21,12 +32,12 @@ var Codes = []Code{
 	{"GEN-HTML", catalog.Error, noSymbols | Unchecked | Lost, "the file is a web page or an error message", "Download the file again with valid credentials, and make the job fail on HTTP errors (status 400 or above)"},
 	{"GEN-CRLF", catalog.Error, corrupt | Lost, "a binary file was corrupted by line ending conversion", "Mark *.pdb as binary in .gitattributes, or transfer the file in binary mode"},
 	{"GEN-UNKNOWN", catalog.Error, noSymbols | Unchecked | Lost, "the file format is not recognized", "Skip the file with `symkeep push --exclude`"},
-	{"GEN-EXT", catalog.Error, Lost, "the file extension does not match the content; a PDB is named like a binary, or another kind of file is named like a PDB", "Fix the build step that copies or renames the file, or debuggers will download the wrong kind of file"},
+	{"GEN-EXT", catalog.Error, Lost, "the file extension does not match the content", "Fix the build step that copies or renames the file, or debuggers will download the wrong kind of file"},
 	{"GEN-COMPRESSED", catalog.Error, neverRequested | Unchecked | Lost, "a compressed file cannot be opened, or is named like an uncompressed file", "Recompress it as gzip, xz, zstd, bzip2 or CAB with the matching file extension, push it uncompressed, or skip it with `symkeep push --exclude`"},
 	{"GEN-CONTAINER", catalog.Error, neverRequested | Unchecked | Lost, "an archive cannot be opened, or is named like a binary or symbol file", "Recreate it as a zip, 7z, tar, deb, rpm or CAB archive with the matching file extension, push the extracted files, or skip it with `symkeep push --exclude`"},
 	{"GEN-NAME", catalog.Error, badName, "the file name or path is not allowed", "Rename the file, or skip it with `symkeep push --exclude`"},
 	{"GEN-CASE", catalog.Warning, 0, "two file names differ only in case", "Push only one of the two files"},
-	{"GEN-DUP", catalog.Warning, ExplainsRank | Known, "two copies or variants of the same file were pushed, together or in separate packages; this is only informational for identical files, for installed copies of ELF and Mach-O binaries, and for variants of a binary from an earlier package", "Push only one of the two files, because debuggers can download only one of them"},
+	{"GEN-DUP", catalog.Warning, ExplainsRank | Known, "two copies or variants of the same file were pushed, together or in separate packages", "Push only one of the two files, because debuggers can download only one of them"},
 	{"GEN-CONFLICT", catalog.Error, keyConflict | Known, "two files with different content have the same key", "Relink so that each build has a unique ID, and do not patch IDs; if the file was signed, push only the signed copy; if a PDB was source-indexed, push it to the same product as the original"},
 	{"GEN-OWNER", catalog.Warning, 0, "the file's ID belongs to a product that the token cannot modify, so the file is served only to tokens scoped to this product", "To serve the file to everyone, push it with a token that covers both products"},
 	{"GEN-READERS", catalog.Warning, 0, "a binary needs a debug file from another product, which some users of this product cannot access", "To give these users line information, push the debug file to this product too, or give them a token that covers both products"},
@@ -36,17 +47,17 @@ var Codes = []Code{
 	{"GEN-OBJ", catalog.Error, neverRequested | NoProgram, "the file is an object file, static library or other linker input", "Push the linked executable or shared library instead, because debuggers never request linker inputs"},
 	{"GEN-CORE", catalog.Error, noSymbols | NoProgram, "the file is a crash dump", "Exclude it from the push, because symkeep does not store crash dumps"},
 	{"GEN-SIZE", catalog.Warning, 0, "the file is too large for some debuggers", "If you need to support 32-bit or older debuggers, make the file smaller: link with /OPT:REF, split the debug info or strip type information"},
-	{"GEN-INDEX", catalog.Error, NoProgram, "symbol_index.json is invalid or contains an invalid entry; an invalid entry is only a warning", "List only files in this package, with entries of the form {\"clientKey\": \"name/id/name\", \"blobPath\": \"path relative to the index\"}"},
+	{"GEN-INDEX", catalog.Error, NoProgram, "symbol_index.json is invalid or contains an invalid entry", "List only files in this package, with entries of the form {\"clientKey\": \"name/id/name\", \"blobPath\": \"path relative to the index\"}"},
 	{"GEN-SOURCE", catalog.Warning, 0, "a source file is not served", "Push each source file once, in the same package as the binary that was compiled from it"},
 	{"GEN-NOSOURCE", catalog.Info, 0, "some source files referenced by the debug info are missing from the package", "Push from the build machine, and add --source-root FROM=TO if the sources were compiled under a different path; for deb and rpm files, also push the packages that contain the sources"},
-	{"GEN-ALIAS", catalog.Info, 0, "a binary contains a SONAME, install name or debug file name that differs from its own name; upstreams receive neither name", ""},
+	{"GEN-ALIAS", catalog.Info, 0, "a binary contains a SONAME, install name or debug file name that differs from its own name", ""},
 	{"GEN-EMBEDS", catalog.Info, 0, "the file embeds source code, so debuggers can download it only with a token that may read sources",
 		"Give developers a debugger token, or build without embedded sources so that the symbols need none"},
-	{"GEN-NOLINES", catalog.Error, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary; reported if no binary in the package has any, or for each binary with `symkeep push --require lines`, unless an earlier package provides the line information",
+	{"GEN-NOLINES", catalog.Error, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary",
 		"Push the debug file, PDB or dSYM from the same build, or compile with -g or /Zi" + thirdPartyAdvice},
 	{"GEN-FEWLINES", catalog.Warning, MissingLines | UselessLines, "less than 2% of the code has line information, and that part does not appear to be application code",
 		"Compile all of your sources with -g (MSVC: /Zi); if you use link-time optimization on macOS or iOS, link with -Wl,-object_path_lto,FILE so that dsymutil can find the debug info"},
-	{"GEN-PRIVATE", catalog.Warning, 0, "the file contains private symbols or source code; reported only with --require stripped, which makes it an error",
+	{"GEN-PRIVATE", catalog.Warning, 0, "the file contains private symbols or source code",
 		"Exclude the file or strip it: use pdbcopy -p for a PDB, strip -S for DWARF, or DebugType=portable for a .NET assembly; for Breakpad, run dump_syms on the stripped binary"},
 	{"GEN-MORE", catalog.Info, 0, "the file has more findings than are listed", "Fix the listed findings first"},
 
@@ -102,7 +113,7 @@ var Codes = []Code{
 	{"PPDB-NOSRCLINK", catalog.Info, 0, "the portable PDB does not tell debuggers where to find its source files", "Enable Source Link so that debuggers can download the source code"},
 
 	{"ELF-HDR", catalog.Error, corrupt | Unchecked | Unreadable, "the ELF header is corrupt", "Copy the file from the build output again"},
-	{"ELF-TRUNC", catalog.Error, corrupt | Unchecked | Truncation | Lost, "the ELF file is truncated; only a warning if it declares no sections, build ID or dynamic segment, like vendor firmware", "Copy the file from the build output again; a copy or upload was probably interrupted"},
+	{"ELF-TRUNC", catalog.Error, corrupt | Unchecked | Truncation | Lost, "the ELF file is truncated", "Copy the file from the build output again; a copy or upload was probably interrupted"},
 	{"ELF-NOID", catalog.Warning, Unserved, "not served: the ELF file has no build ID", noIDAdvice + linkerScriptAdvice + thirdPartyAdvice},
 	{"ELF-ID-SIZE", catalog.Warning, 0, "the build ID has an unusual length", idSizeAdvice + linkerScriptAdvice},
 	{"ELF-ID0", catalog.Warning, Unserved, "not served: the build ID is all zeros", zeroIDAdvice + linkerScriptAdvice + thirdPartyAdvice},

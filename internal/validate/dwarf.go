@@ -3,7 +3,6 @@ package validate
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symfile"
@@ -70,8 +69,8 @@ func (s *subject) faultFrames(code string, err error) {
 }
 
 func faultText(fe *symfile.FormatError) string {
-	if size, ok := strings.CutPrefix(fe.Found, "the end at "); ok {
-		return fmt.Sprintf("%s at %#x: incomplete, because the data ends after %s bytes", fe.What, fe.Off, size)
+	if fe.Short {
+		return fmt.Sprintf("%s at %#x: incomplete, because the data ends after %d bytes", fe.What, fe.Off, fe.End)
 	}
 	return fmt.Sprintf("%s at %#x: found %s, expected %s", fe.What, fe.Off, fe.Found, fe.Want)
 }

@@ -27,8 +27,19 @@ func Checks() []catalog.Check {
 		all[i] = catalog.Check{
 			Code: c.ID, Severity: c.Severity, Format: familyNames[prefix], Summary: c.Summary, Advice: c.Advice, Fixed: whyFixed(c.ID),
 		}
+		if detail := details[c.ID]; detail != "" {
+			all[i].Summary += "; " + detail
+		}
 	}
 	return all
+}
+
+// Title returns the summary of a code without its details, or "" for an unknown code.
+func Title(code string) string {
+	if c := codeByID[code]; c != nil {
+		return c.Summary
+	}
+	return ""
 }
 
 // ParsePolicy makes a policy of codes as people write them: in any order and case.

@@ -65,9 +65,6 @@ func (v *findView) showGroups(all api.CrashGroups, p *Page) {
 	for _, f := range all.Failed {
 		g.FailedNames = append(g.FailedNames, f.File)
 	}
-	for i, f := range all.Skipped {
-		all.Skipped[i].Problem = render.WithoutExpected(f.Problem)
-	}
 	for _, from := range render.NewCrashGroups(all.Groups) {
 		group := groupView{CrashGroup: from}
 		group.Stack = newThreadView(group.Thread)
@@ -178,7 +175,7 @@ func (u *UI) addUpload(r *http.Request, up *crashUpload, part *multipart.Part) e
 		return err
 	}
 	if err != nil {
-		up.groups.Fail(name, strings.TrimPrefix(message(err), path.Base(name)+": "))
+		up.groups.Fail(name, message(err))
 		return nil
 	}
 	if up.files == 1 {

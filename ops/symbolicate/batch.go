@@ -101,7 +101,7 @@ func (b *batch) visit(ctx context.Context, f inputs.File) error {
 		if errors.Is(err, dumps.ErrLongText) {
 			b.longText = cmp.Or(b.longText, name)
 		}
-		b.window.then(func() { b.groups.Skip(name, errmsg.Line(err)) })
+		b.window.then(func() { b.groups.Skip(name, dumps.Unread(err).WhySkipped()) })
 		return nil
 	case err != nil:
 		b.window.then(func() { b.groups.Fail(name, errmsg.Line(err)) })

@@ -88,7 +88,7 @@ func writeUnread(w io.Writer, all api.CrashGroups, everyFile bool) error {
 	var skipped []string
 	for _, f := range all.Skipped {
 		if skipped = append(skipped, f.File); everyFile {
-			writeLine(w, "skipped: "+f.File+": "+render.WithoutExpected(f.Problem))
+			writeLine(w, "skipped: "+f.File+": "+f.Problem)
 		}
 	}
 	if len(skipped) > 0 && !everyFile {

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/crash/signature"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/sys/admission"
 	"symkeep/symhttp"
@@ -104,7 +105,7 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 	case err != nil && !errors.Is(err, catalog.ErrInvalid):
 		return err
 	case c.Other && !dumps.HasCrashName(name):
-		u.groups.Skip(name, noCrash)
+		u.groups.Skip(name, c.WhySkipped())
 	case err != nil:
 		u.groups.Fail(name, cmp.Or(noCrash, errmsg.Line(err)))
 	case out.Stacks == nil:
@@ -121,7 +122,7 @@ func (u *crashUpload) addOne(ctx context.Context, name string, c dumps.Content) 
 // answer returns the stacks of the only crash, or else the groups.
 func (u *crashUpload) answer() (api.FileStacks, error) {
 	if u.groups.Files() == 0 {
-		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "%s: the archive is empty, expected crash dumps or crash reports", u.request.Name)
+		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "the archive is empty, expected crash dumps or crash reports")
 	}
 	all := u.groups.Result()
 	if s := u.single.Stacks; s != nil {
@@ -135,7 +136,8 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 		return u.single, nil
 	case all.Crashes == 0 && !u.request.Group:
 		first := append(all.Failed, all.Skipped...)[0]
-		return api.FileStacks{}, errmsg.Errorf(catalog.ErrInvalid, "%s: none of its %d files contains a stack trace; %s: %s", u.request.Name, u.groups.Files(), first.File, first.Problem)
+		return api.FileStacks{}, errmsg.New(catalog.ErrInvalid, errmsg.RemedyOf(texts.ErrNoFrames),
+			"%s: none of its %d files contains a stack trace; %s: %s", u.request.Name, u.groups.Files(), first.File, first.Problem)
 	}
 	return api.FileStacks{Groups: &all}, nil
 }

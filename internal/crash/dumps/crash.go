@@ -39,6 +39,14 @@ func Unread(err error) Content {
 	return Content{NoCrash: api.WithoutFile(err).Error(), CrashRemedy: errmsg.RemedyOf(err), Other: other, TooLong: tooLong}
 }
 
+// WhySkipped says why a file of another kind was skipped. It has a remedy only if the file may contain a crash after all.
+func (c Content) WhySkipped() string {
+	if c.TooLong {
+		return c.CrashRemedy.After(c.NoCrash)
+	}
+	return c.NoCrash
+}
+
 // ReadCrash returns the crash in a dump or text of size bytes. Of a dump it reads only the registers, the stacks, the list of
 // modules and the cause. name is for errors. The error wraps ErrNoFrames for a file of another kind.
 func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c api.Crash, err error) {
@@ -63,11 +71,11 @@ func ReadCrash(r io.ReaderAt, size int64, name string, offsets texts.Offsets) (c
 	case startsWith(r, "USERDUMP") || startsWith(r, "USERDU64"):
 		err = errmsg.New(nil, remedy.Say("open the dump in WinDbg and save it as a minidump with `.dump /ma`"), "the legacy `.dump /f` format is not supported")
 	case id.Class == validate.ClassContainer:
-		err = errmsg.New(texts.ErrNoFrames, remedy.Say("extract it first"), "the file is an archive, expected a crash dump or crash report")
+		err = errmsg.New(texts.ErrNoFrames, remedy.Say("extract it first"), "the file is an archive, not a crash")
 	case id.Class == validate.ClassSymbol || id.Class == validate.ClassObject:
-		err = errmsg.New(texts.ErrNoFrames, remedy.Say("to upload symbols, use `symkeep push`"), "the file is a binary or symbol file, expected a crash dump or crash report")
+		err = errmsg.New(texts.ErrNoFrames, remedy.Say("to upload symbols, use `symkeep push`"), "the file is a binary or symbol file, not a crash")
 	case size == 0:
-		err = errmsg.Errorf(texts.ErrNoFrames, "the file is empty, expected a crash dump or crash report")
+		err = errmsg.Errorf(texts.ErrNoFrames, "the file is empty")
 	case isProfile(r, size):
 		err = errmsg.New(texts.ErrNoFrames, remedy.Say("download its symbols with `symkeep fetch`, and open it in a profiler"), "the file is a profile, not a crash")
 	case size > texts.MaxSize:

@@ -3,7 +3,6 @@ package texts
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
@@ -28,9 +27,9 @@ const (
 )
 
 // ErrNoFrames is the error about a text that is no crash.
-var ErrNoFrames = errors.New("no stack frame found: expected a minidump, an ELF core dump, an Apple crash report (.ips or " +
-	".crash), an Android tombstone or similar crash report, a stack trace (from a debugger, a sanitizer, " +
-	"glibc, systemd or .NET), or lines such as app.dll+0x1234")
+var ErrNoFrames = errmsg.New(nil, remedy.Say("use a minidump, an ELF core dump, an Apple crash report (.ips or "+
+	".crash), an Android tombstone or similar crash report, a stack trace (from a debugger, a sanitizer, "+
+	"glibc, systemd or .NET), or lines such as app.dll+0x1234"), "no stack frame found")
 
 // CrashFromText returns the stacks in a crash report or log, which may have been pasted from a chat or a web page. name is for
 // errors. If the text is no crash at all, the error wraps ErrNoFrames.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+
+	"symkeep/internal/symfile"
 )
 
 // Kinds of subsection after the symbol records of a module.
@@ -67,7 +69,7 @@ func (p *lineParser) read(off, n int64) ([]byte, error) {
 func (p *lineParser) subsections(want uint32, visit func(subsection) error) error {
 	for at := p.from; at < p.end; {
 		if p.end-at < 8 {
-			return bad(ErrLines, at, "line information", fmt.Sprintf("the end at %d", p.end), "8 bytes")
+			return symfile.EndsAt(int64(p.end), ErrLines, at, "line information", "8 bytes")
 		}
 		b, err := p.read(at, 8)
 		if err != nil {

@@ -171,7 +171,7 @@ func (f *File) readRoot(head []byte) error {
 }
 
 func (f *File) short(at int64) error {
-	return bad(ErrTruncated, at, "stream table", fmt.Sprintf("the end at %d", min(f.size, headLen)), "the whole table")
+	return symfile.EndsAt(min(f.size, headLen), ErrTruncated, at, "stream table", "the whole table")
 }
 
 // Stream returns the stream of the given name.

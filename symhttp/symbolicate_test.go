@@ -159,10 +159,10 @@ func TestSymbolicateFile(t *testing.T) {
 		{"crash keys", true, "stacks find frames"},
 		{"crash", true, "stacks frames"},
 		{"keys", true, "find"},
-		{"damaged keys", true, "damaged find"},
-		{"keys", false, "invalid: no crash"},
-		{"damaged", false, "invalid: damaged"},
-		{"damaged", true, "damaged"},
+		{"damaged keys", true, "file: damaged find"},
+		{"keys", false, "invalid: file: no crash"},
+		{"damaged", false, "invalid: file: damaged"},
+		{"damaged", true, "file: damaged"},
 		{"nothing", true, "invalid: no keys"},
 	} {
 		f := api.CrashFile{Size: -1, Product: "a b", Version: "1&2", Context: 3, Find: tt.find}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/api"
@@ -77,6 +78,36 @@ func TestExpiredTokens(t *testing.T) {
 	}
 	if _, err := r.SetAccess(ctx, api.AccessRequest{API: api.AccessToken}); !errors.Is(err, catalog.ErrConflict) {
 		t.Errorf("close the API with an expired token = %v, want ErrConflict", err)
+	}
+}
+
+// TestOnlyLeaderRemovesExpiredTokens also expects that every node stores the uses of tokens.
+func TestOnlyLeaderRemovesExpiredTokens(t *testing.T) {
+	for leads, want := range map[bool][]string{false: {"expired", "valid"}, true: {"valid"}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.New(t)
+			r := newRegistry(c)
+			r.cfg.Leads = func() bool { return leads }
+			createToken(t, r, api.TokenRequest{Label: "expired", Role: catalog.RoleReader, Lifetime: (24 * time.Hour).Milliseconds()})
+			valid := access.Hash(createToken(t, r, api.TokenRequest{Label: "valid", Role: catalog.RoleReader}).Secret)
+			time.Sleep(2 * tokenKept)
+			if _, err := r.Token(valid); err != nil {
+				t.Fatal(err)
+			}
+
+			ctx, cancel := context.WithTimeout(t.Context(), upkeepEvery+time.Minute)
+			defer cancel()
+			if err := r.Run(ctx); err != nil {
+				t.Fatal(err)
+			}
+			left, err := c.FSM.Tokens()
+			if labels := labelsOf(left); err != nil || !slices.Equal(labels, want) {
+				t.Errorf("leader: %t: tokens after the upkeep = %q, %v, want %q", leads, labels, err, want)
+			}
+			if stored, err := c.FSM.Token(valid); err != nil || stored.Used.IsZero() {
+				t.Errorf("leader: %t: the catalog has no use of the valid token: %v", leads, err)
+			}
+		})
 	}
 }
 

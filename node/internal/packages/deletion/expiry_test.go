@@ -70,6 +70,19 @@ func TestOnlyOverduePackagesExpire(t *testing.T) {
 	})
 }
 
+// TestExpiryAfterLostEvents makes a package overdue while the Expirer's subscription is full.
+func TestExpiryAfterLostEvents(t *testing.T) {
+	testExpiry(t, func(_ *testing.T, e *expiry) {
+		trashed := e.push(library)
+		e.Apply(raftfsm.DeletePackage{Package: trashed})
+		e.want("before it is overdue", false, true, trashed)
+		e.Pass(trashTime)
+		synctest.Wait()
+		e.storeManyBlobs()
+		e.want("overdue", false, false, trashed)
+	})
+}
+
 func TestExpiryKeepsWhatReleasesNeed(t *testing.T) {
 	testExpiry(t, func(_ *testing.T, e *expiry) {
 		e.push(program, tag, "v1")

@@ -19,6 +19,7 @@ type world struct {
 	*clustertest.Cluster
 	t      *testing.T
 	pushes int
+	origin *catalog.Origin // of the next pushes
 }
 
 func newWorld(t *testing.T) *world {
@@ -66,6 +67,7 @@ func (w *world) validate(product, version string, b binary, labels ...string) (c
 	w.pushes++
 	id := catalog.NewPackageID(time.UnixMilli(int64(w.pushes)))
 	open := raftfsm.OpenPackage{ID: id, IdempotencyKey: string(id), Product: product, Version: version, Labels: map[string]string{}, LeaseMillis: 1000}
+	open.Origin = w.origin
 	for i := 0; i < len(labels); i += 2 {
 		open.Labels[labels[i]] = labels[i+1]
 	}
@@ -386,6 +388,21 @@ func TestUpgradeDeletesNoOtherCopy(t *testing.T) {
 		w.Apply(raftfsm.RaiseFeature{Level: raftfsm.MaxFeature})
 		if _, d := w.decide(deletion.ByRule, nightly, member); d.Keep != kept {
 			t.Errorf("pushed at level %d: decision = %+v, want it kept: %t", level, d, kept)
+		}
+	}
+}
+
+// TestDoubtfulMemberReplacesNoOtherCopy has a member whose commit was only read from Git. The release keeps it even if that commit differs.
+func TestDoubtfulMemberReplacesNoOtherCopy(t *testing.T) {
+	for checkout, kept := range map[string]bool{"aaaaaaa": false, "bbbbbbb": true} {
+		w := newWorld(t)
+		nightly := w.pushAs("app", "nightly", debugFile)
+		w.push(program, tag, "v1", commit, "aaaaaaa")
+		w.origin = &catalog.Origin{Commit: checkout}
+		member := w.push(debugFile)
+		plan, d := w.decide(deletion.ByRule, nightly, member)
+		if d.Keep != kept || slices.Contains(plan.Removed(), member) {
+			t.Errorf("member from %s: the plan removes %v, want the member kept, and the other copy: %t", checkout, plan.Removed(), kept)
 		}
 	}
 }

@@ -249,6 +249,9 @@ func (c *releasedCluster) mayBeClosed(a released.Answer) bool {
 func (c *releasedCluster) checkAnswers(n *node, answers []released.Answer) {
 	c.t.Helper()
 	for _, a := range answers {
+		if a.Reader == "ci" { // this scoped token read all products then, as only an unscoped one does now
+			a.Reader = "operator"
+		}
 		got := c.download(n, c.data.Token(a.Reader), a.Path)
 		isRefusal := slices.Contains([]string{"401", "403", "404"}, got)
 		if !strings.HasPrefix(got, a.Result) && !(isRefusal && c.mayBeClosed(a)) {
@@ -285,7 +288,8 @@ func (c *releasedCluster) download(n *node, token, path string) (result string) 
 func (c *releasedCluster) checkPackages(n *node) {
 	c.t.Helper()
 	states := map[catalog.PackageID]catalog.State{}
-	for line := range strings.Lines(c.run(n, "package", "list", "--limit", "0", "--json")) {
+	listed := c.run(n, "package", "list", "--limit", "0", "--json") + c.run(n, "package", "list", "--state", "expired", "--json")
+	for line := range strings.Lines(listed) {
 		var p catalog.Package
 		if err := json.Unmarshal([]byte(line), &p); err != nil {
 			c.t.Fatal(err)

@@ -81,7 +81,7 @@ func (w *Watch) setLevel(dir string, sp blobstore.Space) {
 	}
 	w.level, w.alarm = level, ""
 	if effect != "" {
-		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; %s", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect)
+		w.alarm = fmt.Sprintf("the disk containing %s is at level %s (%.0f%% of %d bytes): %s; %s", dir, level, 100*sp.Share(), sp.Used+sp.Avail, effect, blobstore.FullAdvice)
 	}
 	w.cfg.Logger.Info("disk level changed", "node", w.cfg.Node, "level", string(level), "before", string(before))
 }

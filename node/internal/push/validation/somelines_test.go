@@ -20,11 +20,11 @@ func TestPackageNeedsSomeLines(t *testing.T) {
 		}
 		tooEarly, waived := f.push("app", "tiny.stripped"), f.push("vendor", "tiny.stripped")
 		system := f.push(catalog.SystemProduct, "tiny.stripped")
+		releaseDebug := f.hold(f.push("app", "tiny.debug"))
 		f.start()
 		f.expect(catalog.StateFailed, tooEarly)
 		f.expect(catalog.StateGood, waived, system)
 
-		releaseDebug := f.hold(f.push("app", "tiny.debug"))
 		afterDebug := f.push("app", "tiny.stripped")
 		f.expect(catalog.StateCommitted, afterDebug)
 		f.Apply(releaseDebug)

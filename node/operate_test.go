@@ -458,5 +458,3 @@ func TestPreviousLevel(t *testing.T) {
 		}
 	})
 }
-
-func second[T any](_ T, err error) error { return err }

@@ -69,7 +69,7 @@ func (p *lineParser) read(off, n int64) ([]byte, error) {
 func (p *lineParser) subsections(want uint32, visit func(subsection) error) error {
 	for at := p.from; at < p.end; {
 		if p.end-at < 8 {
-			return symfile.EndsAt(int64(p.end), ErrLines, at, "line information", "8 bytes")
+			return symfile.EndsAt(p.end, ErrLines, at, "line information", "8 bytes")
 		}
 		b, err := p.read(at, 8)
 		if err != nil {

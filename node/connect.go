@@ -95,7 +95,7 @@ func (n *Node) connectReports() {
 		Disk: n.disk, Alarms: n.alarms, Audit: n.auditLog, DataDir: n.cfg.DataDir, Logger: n.log,
 		Rows: n.rows, Founding: n.founding, Upgrade: n.upgrade, Fitness: n.fitness, Confinement: n.confinement,
 		Ingester: n.ingester, Validator: n.validator, Locator: n.locator, Upstreams: n.upstreams, Backups: n.backups,
-		Releases: n.releases, Retention: n.retainer, ClusterID: n.ClusterID, LocalPorts: n.localPorts(),
+		Releases: n.releases, Retention: n.retainer, ClusterID: n.ClusterID, LocalPorts: n.localPorts(), SingleSignOn: n.signIn != nil,
 	}
 	if n.certificate != nil {
 		cfg.Certificate = n.certificate

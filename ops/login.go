@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
@@ -33,7 +34,8 @@ func loginCommand(env Env) *cobra.Command {
 			"token and saves it in your configuration directory, replacing any previous login. The saved token\n" +
 			"is only ever sent to the URLs that you list here.\n\n" +
 			"You are prompted for the token, unless you provide it through standard input, --token-file or\n" +
-			"SYMKEEP_TOKEN. Flags and environment variables always override the saved login.\n\n" +
+			"SYMKEEP_TOKEN. Flags and environment variables always override the saved login. Use a reader token,\n" +
+			"or a debugger token if you only download symbols and sources.\n\n" +
 			"If this machine does not trust the server's certificate, the command shows the CA fingerprint and\n" +
 			"asks you to confirm it. Compare it with the fingerprint in a node's log. In scripts, pass\n" +
 			"--fingerprint or --ca instead.",
@@ -88,11 +90,20 @@ func (l *loggingIn) run(ctx context.Context) (err error) {
 			return Usage("%w", err)
 		}
 	}
-	for _, s := range l.urls {
-		l.next.Servers = append(l.next.Servers, loginURL(s))
-	}
 	if l.next.Token, l.next.Authority, err = l.credentials(); err != nil {
 		return err
+	}
+	for _, s := range l.urls {
+		server := loginURL(s)
+		if base, secret, ok := strings.Cut(server, "/t/"); ok && access.IsSecret(secret) { // pasted from a debugger's settings
+			server, l.next.Token = base, secret
+		}
+		l.next.Servers = append(l.next.Servers, server)
+	}
+	if l.next.Token != "" {
+		if err := l.checkHTTPS(); err != nil {
+			return err
+		}
 	}
 	result := loginResult{Servers: l.next.shown(), File: l.env.LoginFile}
 	if result.Fingerprint, err = l.chooseAuthority(ctx); err != nil {
@@ -126,7 +137,7 @@ func (l *loggingIn) renews() bool {
 // chooseAuthority decides whether the login needs an authority, and which one. It returns the fingerprint of the authority
 // that the server shows, or "" for plain HTTP.
 func (l *loggingIn) chooseAuthority(ctx context.Context) (fingerprint string, err error) {
-	shown, err := Ask(ctx, Login{Servers: l.next.Servers}.servers(), (*api.Client).Authority)
+	shown, err := Ask(ctx, Login{Servers: l.next.Servers}.servers(l.dial), (*api.Client).Authority)
 	switch {
 	case err != nil:
 		return "", err
@@ -190,29 +201,46 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	if err := l.checkHTTPS(); err != nil {
 		return who, err
 	}
+	getToken := remedy.Say("ask an operator to run `symkeep token create --role reader NAME`")
+	if page := l.tokenPage(ctx); page != "" {
+		getToken = remedy.Say("run the command again, and enter the token from that page")
+		fmt.Fprintf(l.env.Stderr, "To create a token, log in with single sign-on at %s\n", page)
+	}
 	typed, err := l.env.ReadSecret(ctx, prompt)
 	if err != nil {
 		return who, err
 	}
 	if l.next.Token = cmp.Or(typed, previous); l.next.Token == "" {
-		return who, &ExitError{ExitRefused, errmsg.New(nil, remedy.Say("ask an operator to run `symkeep token create`"), "no token given, but the server requires one")}
+		return who, &ExitError{ExitRefused, errmsg.New(nil, getToken, "no token given, but the server requires one")}
 	}
 	return l.identify(ctx)
+}
+
+// tokenPage returns the URL at which people create their own tokens, or "" if the server has no single sign-on.
+func (l *loggingIn) tokenPage(ctx context.Context) string {
+	page, _ := Ask(ctx, l.next.servers(l.dial), func(c *api.Client, ctx context.Context) (string, error) { // an error only costs the hint
+		settings, err := c.ClientSettings(ctx)
+		if !settings.SingleSignOn {
+			return "", err
+		}
+		return c.Base() + "/ui/connect", nil
+	})
+	return page
 }
 
 // identify returns what the next login allows. If it has a token, the server records the login.
 func (l *loggingIn) identify(ctx context.Context) (api.Identity, error) {
 	if l.next.Token == "" {
-		return Ask(ctx, l.next.servers(), (*api.Client).Identity)
+		return Ask(ctx, l.next.servers(l.dial), (*api.Client).Identity)
 	}
-	return Ask(ctx, l.next.servers(), (*api.Client).LogIn)
+	return Ask(ctx, l.next.servers(l.dial), (*api.Client).LogIn)
 }
 
 // isRefusedAnywhere reports whether one of several servers wants a token. A node that has not joined its cluster yet wants none.
 func (l *loggingIn) isRefusedAnywhere(ctx context.Context) (refused bool) {
 	const limit = 3 * time.Second // for each server, because some may be down
 	if len(l.next.Servers) > 1 {
-		_ = l.next.servers().Try(ctx, limit, func(ctx context.Context, c *api.Client) (bool, error) {
+		_ = l.next.servers(l.dial).Try(ctx, limit, func(ctx context.Context, c *api.Client) (bool, error) {
 			_, err := c.Identity(ctx)
 			refused = errors.Is(err, api.ErrRefused)
 			return refused, nil
@@ -221,9 +249,10 @@ func (l *loggingIn) isRefusedAnywhere(ctx context.Context) (refused bool) {
 	return refused
 }
 
-// checkHTTPS returns an error if a token may not be sent to one of the servers, so that nobody types it in vain.
+// checkHTTPS returns an error if a token may not be sent to one of the servers, so that nobody types it in vain. That includes
+// debugger tokens, because a login is used for source code.
 func (l *loggingIn) checkHTTPS() error {
-	clients, err := l.next.servers().Clients()
+	clients, err := l.next.servers(l.dial).Clients()
 	for _, c := range clients {
 		if err := c.CheckPrivate(); err != nil {
 			return Usage("%w", err)
@@ -235,7 +264,7 @@ func (l *loggingIn) checkHTTPS() error {
 func (r loginResult) writeText(w io.Writer) error {
 	as := "without a token"
 	if r.Label != "" {
-		as = fmt.Sprintf("as %s (%s)", r.Label, grantText(api.Token{Role: r.Role, Products: r.Products, NoSources: r.NoSources, PusherOf: r.PusherOf}))
+		as = fmt.Sprintf("as %s (%s)", r.Label, roleText(*r.Identity))
 	}
 	text := fmt.Sprintf("logged in to %s %s\n", strings.Join(r.Servers, ", "), as)
 	if r.Fingerprint != "" {

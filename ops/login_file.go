@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"symkeep/internal/api"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/durable"
@@ -75,14 +76,14 @@ func canonical(server string) (text string, ok bool) {
 }
 
 // servers returns the servers of the login, without any flags.
-func (l Login) servers() *Servers {
-	return &Servers{urls: l.Servers, login: l, first: &atomic.Pointer[answering]{}}
+func (l Login) servers(dial api.DialFunc) *Servers {
+	return &Servers{urls: l.Servers, login: l, debugger: true, dial: dial, first: &atomic.Pointer[answering]{}}
 }
 
 // shown returns the servers for people, without passwords.
 func (l Login) shown() []string {
 	var urls []string
-	clients, _ := Login{Servers: l.Servers}.servers().Clients()
+	clients, _ := Login{Servers: l.Servers}.servers(nil).Clients()
 	for _, c := range clients {
 		urls = append(urls, c.Base())
 	}

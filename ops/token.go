@@ -39,22 +39,26 @@ func tokenCreate(env Env) *cobra.Command {
 		Long: "Create an access token and print its secret to standard output. Save the secret, because it\n" +
 			"cannot be shown again. Use LABEL to record who or what the token is for.\n\n" +
 			"Roles:\n" +
-			"  reader     view packages and the cluster's status\n" +
+			"  debugger   download symbols and sources; use it in a debugger's settings\n" +
+			"  reader     also view packages and the cluster's status; give each person one for `symkeep login`\n" +
 			"  push-only  also push, pin and check releases, but read only public sources; use it for CI jobs\n" +
 			"  pusher     also unpin, delete and purge packages, and read source files\n" +
 			"  operator   full access\n\n" +
-			"A token created with --debugger can only download symbols. Use --product to create a scoped\n" +
-			"token, which can read and change only those products. A pusher also reads the product system. Use\n" +
-			"--no-sources to deny readers and debuggers access to source files.\n\n" +
+			"Use --product to create a scoped token, which can read and change only those products. A pusher\n" +
+			"also reads the product system. Use --no-sources to deny readers and debuggers access to source\n" +
+			"files.\n\n" +
 			"Tokens remain valid until they are revoked, unless you set --expires.\n\n" +
 			"This command requires the operator role. If your operator allows it, you can create a read-only\n" +
 			"token for yourself on the web interface's Connect page, after logging in with single sign-on.",
 		Example: "  symkeep token create --data-dir /var/lib/symkeep --role operator admin\n" +
 			"  symkeep token create --role push-only --product app --expires 90d nightly\n" +
-			"  symkeep token create --debugger developers > token",
+			"  symkeep token create --role reader alice",
 		Args: Args(1, 1, "one LABEL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Label, req.Lifetime = args[0], expires.Milliseconds()
+			if role == debuggerRole {
+				role, req.Debugger = "", true
+			}
 			if role == "" && !req.Debugger {
 				return errmsg.New(ErrUsage, remedy.Say("set --role to reader, pusher or operator, or to push-only for CI jobs"), "no role given")
 			}
@@ -70,10 +74,10 @@ func tokenCreate(env Env) *cobra.Command {
 	}
 	r.localFlags(c.Flags())
 	f := c.Flags()
-	f.StringVar(&role, "role", "", "grant this `ROLE`: reader, push-only, pusher or operator")
+	f.StringVar(&role, "role", "", "grant this `ROLE`: debugger, reader, push-only, pusher or operator")
 	f.StringArrayVar(&req.Products, "product", nil, "allow access only to `PRODUCT[,PRODUCT]` (default: all)")
 	f.BoolVar(&req.NoSources, "no-sources", false, "deny a reader access to source files")
-	f.BoolVar(&req.Debugger, "debugger", false, "create a token for debuggers, which can only read symbols")
+	f.BoolVar(&req.Debugger, "debugger", false, "the same as --role debugger")
 	f.Var(&expires, "expires", "expire the token after `TIME`, such as 90d, 12w or 36h (default never)")
 	return c
 }
@@ -91,10 +95,13 @@ func (r *remote) createToken(ctx context.Context, env Env, req api.TokenRequest)
 	return Printer{env, r.json}.Line(t, "%s", t.Secret)
 }
 
+// debuggerRole is how commands show a debugger token, so --role accepts it too.
+const debuggerRole = "debugger"
+
 func grantText(t api.Token) string {
 	text := string(t.Role)
 	if t.Debugger {
-		text = "debugger"
+		text = debuggerRole
 	}
 	if len(t.Products) > 0 {
 		text += " of " + strings.Join(t.Products, ", ")

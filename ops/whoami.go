@@ -36,11 +36,12 @@ func whoamiCommand(env Env) *cobra.Command {
 		},
 	}
 	r.flags(c.Flags())
+	r.AllowDebuggerToken()
 	return c
 }
 
 func (r whoamiResult) writeText(w io.Writer) error {
-	rows := [][]string{{"server", r.Server}, {"token", cmp.Or(r.Label, "none")}, {"role", grantText(api.Token{Role: r.Role, Products: r.Products, NoSources: r.NoSources, PusherOf: r.PusherOf})}}
+	rows := [][]string{{"server", r.Server}, {"token", cmp.Or(r.Label, "none")}, {"role", roleText(r.Identity)}}
 	for _, g := range r.AlsoReads {
 		rows = append(rows, []string{"reader rule", grantText(api.Token{Role: g.Role, Products: g.Products, NoSources: g.NoSources})})
 	}
@@ -48,4 +49,9 @@ func (r whoamiResult) writeText(w io.Writer) error {
 		rows = append(rows, []string{"expires", render.Stamp(r.Expires)})
 	}
 	return render.Table(w, rows)
+}
+
+// roleText describes what a client may do.
+func roleText(who api.Identity) string {
+	return grantText(api.Token{Role: who.Role, Debugger: who.Debugger, Products: who.Products, NoSources: who.NoSources, PusherOf: who.PusherOf})
 }

@@ -115,7 +115,7 @@ func TestAuditLogins(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.access.API = true
-	wrong := w.grant(access.Debugger, catalog.RoleReader)
+	wrong := access.NewSecret(access.API)
 	addr, lines := audited(t, w.public(t))
 	ask(t, addr, "GET", "/api/v1/whoami")
 	ask(t, addr, "GET", "/api/v1/whoami", bearer(wrong))

@@ -49,8 +49,12 @@ func TestRolesOfRequests(t *testing.T) {
 		if a := send(); a.StatusCode != 401 || !strings.Contains(string(a.body), "SYMKEEP_TOKEN") || !strings.Contains(string(a.body), `"code":"refused"`) || a.Header.Get("WWW-Authenticate") == "" {
 			t.Errorf("%s %s without a token = %d %s", r[0], path, a.StatusCode, a.body)
 		}
-		if a := send(bearer(debugger)); a.StatusCode != 403 {
-			t.Errorf("%s %s with a debugger's token = %d %s, want 403", r[0], path, a.StatusCode, a.body)
+		want := 403
+		if path == "/api/v1/whoami" {
+			want = 200
+		}
+		if a := send(bearer(debugger)); a.StatusCode != want {
+			t.Errorf("%s %s with a debugger's token = %d %s, want %d", r[0], path, a.StatusCode, a.body, want)
 		}
 		for _, role := range roles {
 			if role.Includes(catalog.Role(r[2])) {

@@ -68,6 +68,13 @@ func (r Route) FilteredForPushers() Route {
 	return r
 }
 
+// ForDebuggers returns a reader route that also accepts debugger tokens, except from the web interface. Its handler must send
+// nothing from the catalog.
+func (r Route) ForDebuggers() Route {
+	r.forDebuggers = true
+	return r
+}
+
 // scopedRole returns the lowest role with which a scoped token may use the route. No scoped token is an operator.
 func (r Route) scopedRole() catalog.Role {
 	switch {
@@ -203,6 +210,9 @@ func (s *Server) authorize(rq *Request, r *mountedRoute) error {
 	need := r.Role
 	if r.nonDestructive {
 		need = catalog.RolePushOnly // it ranks as a pusher, and makes an error suggest this role
+	}
+	if r.forDebuggers {
+		gate.AllowDebuggerToken(rq.RequestCtx)
 	}
 	if err := s.public.gate.AuthorizeFiltered(rq.RequestCtx, need, r.secret); err != nil {
 		return err

@@ -23,6 +23,7 @@ type Handler struct {
 	drains         bool // see Draining
 	filtered       bool // see Route.Filtered
 	forPushers     bool // see Route.FilteredForPushers
+	forDebuggers   bool // see Route.ForDebuggers
 	nonDestructive bool // see Route.NonDestructive
 	metadataOnly   bool // see Route.MetadataOnly
 }

@@ -33,6 +33,8 @@ type guardedServer struct {
 	mu  sync.Mutex
 	got []string
 
+	singleSignOn atomic.Bool
+
 	logins atomic.Int32 // requests that a node would record as a login
 }
 
@@ -61,6 +63,10 @@ func (s *guardedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.got = append(s.got, token)
 	s.mu.Unlock()
 	w.Header().Set(api.HeaderNode, "n1")
+	if r.URL.Path == "/api/v1/connect" {
+		json.NewEncoder(w).Encode(api.ClientSettings{SingleSignOn: s.singleSignOn.Load()})
+		return
+	}
 	if token != s.token {
 		w.WriteHeader(http.StatusUnauthorized)
 		json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeRefused, Message: "wrong token"}})
@@ -160,6 +166,17 @@ func TestLoginRefused(t *testing.T) {
 	p.run(ops.ExitRefused, "wrong token", "SYMKEEP_TOKEN="+other.token, "login", s.URL, "--ca", s.caFile())
 	if _, err := os.Stat(p.dir); err == nil {
 		t.Error("a failed login has stored something")
+	}
+}
+
+func TestLoginNamesTokenPage(t *testing.T) {
+	s, p := newGuardedServer(t, nodeauth.Single(nodeauth.NewKey())), newPerson(t)
+	for _, singleSignOn := range []bool{false, true} {
+		s.singleSignOn.Store(singleSignOn)
+		out, _ := program(t, t.TempDir(), []string{"SYMKEEP_CONFIG_DIR=" + p.dir}, "login", s.URL, "--ca", s.caFile()).CombinedOutput()
+		if strings.Contains(string(out), s.URL+"/ui/connect") != singleSignOn || strings.Contains(string(out), "ask an operator") == singleSignOn {
+			t.Errorf("single sign-on: %t: login prints %q", singleSignOn, out)
+		}
 	}
 }
 

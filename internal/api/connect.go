@@ -21,6 +21,8 @@ type ClientSettings struct {
 	Certificate string   `json:"certificate,omitempty"` // kind of this node's certificate, missing if it has no HTTPS; one of the Certificate constants
 	Authority   string   `json:"authority,omitempty"`   // content of ca.crt, for CertificateOwn
 	Nodes       []string `json:"nodes,omitempty"`       // host:port of the running members; missing if debuggers need a token
+
+	SingleSignOn bool `json:"single_sign_on,omitempty"` // people can log in to the web interface with OpenID Connect
 }
 
 // Kinds of certificates.
@@ -133,6 +135,9 @@ type DebuggerRequest struct {
 	// Withheld says which part of the files was closed to the request, if that is why it got nothing. One of the Withheld constants.
 	Withheld string `json:"withheld,omitempty"`
 
+	// TokenError says what is wrong with the token of the request. The request may have been served without it.
+	TokenError string `json:"token_error,omitempty"`
+
 	// RefusedCertificate means that the client closed an HTTPS connection before a request. Only Time and Node are set then.
 	RefusedCertificate bool `json:"refused_certificate,omitempty"`
 }
@@ -142,6 +147,7 @@ const (
 	WithheldSource   = "source"          // a source file, or the list of build IDs
 	WithheldEmbedded = "embedded-source" // a symbol file that embeds source code
 	WithheldUpstream = "upstream"        // a miss, for which an upstream with a secret was not asked
+	WithheldScope    = "scope"           // a file outside the scope of the token; never sent as a header, which would reveal that it exists
 )
 
 // HeaderWithheld tells a client why a debugger's request was refused, if symbols are otherwise open to it.

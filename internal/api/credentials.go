@@ -27,7 +27,8 @@ func (c *Client) UseToken(secret string) error {
 	case err != nil:
 		return err
 	case kind != access.API:
-		return errmsg.Errorf(catalog.ErrInvalid, "token: the prefix %s marks a debugger token, but commands need an API token, which starts with %s", kind, access.API)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("use a token with the reader role or higher, which starts with %s", access.API),
+			"this command needs an API token, but got a debugger token (%s), which can only download files", kind)
 	}
 	if err := c.CheckPrivate(); err != nil {
 		return err

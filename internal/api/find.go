@@ -63,6 +63,7 @@ const (
 	AnswerDeleted     Answer = "deleted"     // in a package that was good and deleted
 	AnswerFailed      Answer = "failed"      // in a package that failed, deleted or not
 	AnswerNeverSeen   Answer = "never-seen"  // in no package on record
+	AnswerRefused     Answer = "refused"     // only in the list of missing symbols: debuggers were not allowed to download it
 )
 
 // FindResponse answers a FindQuery: who has a key, or why nobody does.

@@ -23,6 +23,7 @@ type Identity struct {
 	Products []string     `json:"products,omitempty"` // that it may read, and that a pusher may change; none means all of them
 	Expires  time.Time    `json:"expires_at,omitzero"`
 
+	Debugger  bool     `json:"debugger,omitempty"`   // the token can only download symbols and sources
 	NoSources bool     `json:"no_sources,omitempty"` // the client gets no source files from the API, except through PusherOf and AlsoReads
 	PusherOf  []string `json:"pusher_of,omitempty"`  // products for which a push-only token has the full pusher role
 

@@ -48,7 +48,8 @@ type MissesOfDay struct {
 	Count int    `json:"count"` // number of requests
 }
 
-// A MissingSymbol is a file that debuggers requested and that neither a good package nor the cache of an upstream has.
+// A MissingSymbol is a file that debuggers requested and that neither a good package nor the cache of an upstream has, or
+// that they were not allowed to download.
 type MissingSymbol struct {
 	Module string     `json:"module"` // file name; empty if no request contained it
 	Role   KeyRole    `json:"role"`
@@ -66,7 +67,21 @@ type MissingSymbol struct {
 
 	Advice    remedy.Remedy     `json:"advice,omitzero"`     // Next, for a terminal and for a page
 	Upstreams []upstream.Answer `json:"upstreams,omitempty"` // why no upstream serves it
+
+	Refusal Refusal `json:"refusal,omitempty"` // set if Answer is AnswerRefused
 }
+
+// A Refusal is the reason why a debugger was not allowed to download a file. Nodes store these values.
+type Refusal string
+
+// Reasons for refusals.
+const (
+	RefusedNoToken      Refusal = "no-token"        // symbols need a token, and the request had none
+	RefusedInvalidToken Refusal = "invalid-token"   // the request needed a token, but had a revoked, expired or mistyped one
+	RefusedSource       Refusal = "source"          // a source file of the module needs a token, and the request had none
+	RefusedEmbedded     Refusal = "embedded-source" // the file embeds source code, which the request may not read
+	RefusedScope        Refusal = "scope"           // the token is limited to other products, or excludes source files
+)
 
 // IgnoreRequest is the body of POST /api/v1/missing/ignore. It changes the patterns of names that are
 // omitted.

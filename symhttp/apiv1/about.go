@@ -20,7 +20,7 @@ func About(s *symhttp.Server) symhttp.Group {
 	return group(
 		symhttp.Get("/api/v1/openapi.json", reader, symhttp.Show(func(context.Context) (json.RawMessage, error) { return document() }), "return this OpenAPI document").Filtered(),
 		symhttp.Get("/api/v1/findings", reader, symhttp.Show(listFindings), "list all finding codes").Filtered(),
-		symhttp.Get("/api/v1/whoami", reader, symhttp.Query(whoami, loginParam), "show the role and label of the caller's token").Filtered(),
+		symhttp.Get("/api/v1/whoami", reader, symhttp.Query(whoami, loginParam), "show the role and label of the caller's token").Filtered().ForDebuggers(),
 	)
 }
 
@@ -54,6 +54,6 @@ func whoami(ctx context.Context, rq *symhttp.Request) (api.Identity, error) {
 	}
 	return api.Identity{
 		Role: t.Role, Label: t.Label, Products: t.Products, NoSources: access.ScopeOf(ctx).NoSources, PusherOf: t.PusherOf, Expires: t.Expires,
-		AlsoReads: t.AlsoReads, SingleSignOn: t.IsSession(),
+		AlsoReads: t.AlsoReads, SingleSignOn: t.IsSession(), Debugger: t.Debugger,
 	}, nil
 }

@@ -150,12 +150,22 @@ func (g *Gate) allow(rc *fasthttp.RequestCtx, t *catalog.Token, need catalog.Rol
 			return errNoToken
 		}
 		return g.checkOutsider(rc)
-	case t.Debugger:
+	case t.Debugger && rc.UserValue(debuggersAllowedKey{}) == nil:
 		return forbidden("token %s (%s) is a debugger token: this request requires an API token with %s (API tokens start with %s)", t.ID(), t.Label, describeNeed(need), access.API)
 	case !t.Role.Includes(need):
 		return forbidden("token %s (%s) has the %s role, but this request requires %s", t.ID(), t.Label, t.Role, describeNeed(need))
 	}
 	return nil
+}
+
+type debuggersAllowedKey struct{}
+
+// AllowDebuggerToken makes Authorize treat a debugger token in this request as a reader's. That does not apply to the web interface,
+// where a login with such a token could open no page.
+func AllowDebuggerToken(rc *fasthttp.RequestCtx) {
+	if visitOf(rc) == nil {
+		rc.SetUserValue(debuggersAllowedKey{}, true)
+	}
 }
 
 // describeNeed names the roles that a request accepts.

@@ -400,3 +400,14 @@ func TestIdentify(t *testing.T) {
 		t.Errorf("callers = %+v and %+v, want an address and a token", first, second)
 	}
 }
+
+func TestAllowDebuggerToken(t *testing.T) {
+	w := newWorld(t, closedAPI)
+	line := bearer(w.add(catalog.Token{Debugger: true, Grant: catalog.Grant{Role: catalog.RoleReader}}))
+	direct, call := post(local, line), post(local, line)
+	JoinVisit(w.BeginVisit(t.Context(), post(local)), call)
+	AllowDebuggerToken(direct)
+	AllowDebuggerToken(call)
+	w.want("a command", direct, catalog.RoleReader, nil)
+	w.want("a login to the web interface", call, catalog.RoleReader, api.ErrRefused)
+}

@@ -76,6 +76,8 @@ type Config struct {
 	Retention   Retention
 	Certificate Certificate // nil if none was configured
 
+	SingleSignOn bool // the web interface has an OpenID Connect provider
+
 	ClusterID  func() catalog.ClusterID
 	LocalPorts string // describes the ports that this node advertises although they are on loopback; empty if there are none
 }

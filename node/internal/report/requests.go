@@ -56,7 +56,7 @@ func (r *Reporter) describeAccess(a catalog.Access) api.ClusterAccess {
 // ClientSettings returns what a client needs in order to connect. It reads the local catalog, so it works without a leader.
 func (r *Reporter) ClientSettings(context.Context) (api.ClientSettings, error) {
 	s := r.fsm.Settings()
-	out := api.ClientSettings{URL: s.URL, Access: r.describeAccess(s.Access)}
+	out := api.ClientSettings{URL: s.URL, Access: r.describeAccess(s.Access), SingleSignOn: r.cfg.SingleSignOn}
 	if r.cfg.Certificate != nil {
 		out.Certificate = api.CertificateGiven
 	} else if out.Authority = r.cfg.Keys.Authorities(); out.Authority != "" {

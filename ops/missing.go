@@ -23,10 +23,10 @@ func missingCommand(env Env) *cobra.Command {
 	since, until := day{now: env.Now, at: &q.Since}, day{now: env.Now, at: &q.Until}
 	c := &cobra.Command{
 		Use:   "missing",
-		Short: "list symbols that debuggers requested but could not find",
+		Short: "list symbols that debuggers requested but did not get",
 		Long: "Find out which symbols still need to be pushed. The command lists requests that ended in a 404\n" +
-			"during the last 31 days. Files that the cluster knows from other builds come first, because they\n" +
-			"belong to your own products. An entry disappears once the file is pushed.\n\n" +
+			"or were refused during the last 31 days. Files that the cluster knows from other builds come first,\n" +
+			"because they belong to your own products. A missing file disappears once it is pushed.\n\n" +
 			"The REQUESTS column counts each client at most once an hour. WHY gives a short reason or the\n" +
 			"closest match. For a full explanation, run `symkeep find NAME/ID/NAME`.",
 		Example: "  symkeep missing\n" +
@@ -141,6 +141,9 @@ func writeMissing(w io.Writer, title string, all []api.MissingSymbol, own bool) 
 
 // whyMissing is the answer, or the nearest miss if the key was never seen, and then the answer of the upstreams.
 func whyMissing(w io.Writer, m api.MissingSymbol) string {
+	if m.Answer == api.AnswerRefused {
+		return m.Text
+	}
 	why := string(m.Answer)
 	if m.Answer == api.AnswerNeverSeen {
 		why = whyNeverSeen(w, m)

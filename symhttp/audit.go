@@ -91,12 +91,13 @@ func (s *Server) audit(rc *fasthttp.RequestCtx, r *Route, args []string) {
 	s.cfg.Audit.Write(e)
 }
 
-// AuditDebugger writes a line about a debugger's refused request if its token was revoked. Other downloads are not logged.
-func (s *Server) AuditDebugger(rc *fasthttp.RequestCtx, refusal error) {
-	if origin, report := s.Gate().RevokedDebugger(rc, refusal); report {
+// AuditDebugger writes a line about a debugger's request if its token was not accepted. Other downloads are not logged. The line has
+// the status of the login, even if the request was then served without a token.
+func (s *Server) AuditDebugger(rc *fasthttp.RequestCtx) {
+	if origin, report := s.Gate().ReportDebugger(rc); report {
 		s.cfg.Audit.Write(audit.Entry{
 			Time: time.Now().UTC(), Action: audit.ActionDownload, Outcome: audit.Refused, Status: http.StatusUnauthorized,
-			Error: refusal.Error(), Request: requestID(rc), Origin: origin,
+			Error: gate.DebuggerTokenError(rc).Error(), Request: requestID(rc), Origin: origin,
 		})
 	}
 }

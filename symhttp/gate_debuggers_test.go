@@ -102,8 +102,8 @@ func TestClosedToDebuggersFirstPage(t *testing.T) {
 	}
 }
 
-// TestOpenToDebuggers checks that clients can already send tokens while access is open, and get an error if
-// the token is not valid.
+// TestOpenToDebuggers checks that clients can already send tokens while access is open, and that an invalid
+// token counts as none.
 func TestOpenToDebuggers(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -114,7 +114,7 @@ func TestOpenToDebuggers(t *testing.T) {
 			ask(t, addr, "GET", pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "public, max-age=86400"})
 			ask(t, addr, "GET", pdbPath, basic("me", "password")).want(t, 200, []byte("symbols"), nil) // a password for a proxy
 			ask(t, addr, "GET", "/t/"+secret+pdbPath).want(t, 200, []byte("symbols"), map[string]string{"Cache-Control": "private, max-age=86400"})
-			ask(t, addr, "GET", "/t/"+access.NewSecret(access.Debugger)+pdbPath).want(t, 401, nil, nil)
+			ask(t, addr, "GET", "/t/"+access.NewSecret(access.Debugger)+pdbPath).want(t, 200, []byte("symbols"), nil)
 		}
 		w.set(func() { w.accessErr = fmt.Errorf("no catalog yet: %w", catalog.ErrUnavailable) })
 		cfg := testConfig()
@@ -167,8 +167,8 @@ func TestDeadTokenIsQuick(t *testing.T) {
 		took := func(requests int, secret func() string) time.Duration {
 			begun := time.Now()
 			for range requests {
-				if err := g.AuthorizeDebugger(&rc, secret()); err == nil {
-					t.Fatal("a wrong token was accepted")
+				if err := g.AuthorizeDebugger(&rc, secret()); err != nil || gate.DebuggerHasToken(&rc) {
+					t.Fatalf("a wrong token does not count as none: %v", err)
 				}
 			}
 			return time.Since(begun)

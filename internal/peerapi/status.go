@@ -106,7 +106,8 @@ func (c Check) ReachError(port string, id catalog.NodeID) error {
 
 // Misses answers GET /peer/v1/missing. It has the counts of one node.
 type Misses struct {
-	Misses []misses.Miss `json:"misses"`
+	Misses   []misses.Miss `json:"misses"`
+	Refusals []misses.Miss `json:"refusals,omitempty"` // separate, because an older node would list them as not found
 }
 
 // Status returns the status of a node.
@@ -134,8 +135,8 @@ func (c *Client) DebuggerRequests(ctx context.Context, addr string, from netip.A
 	return get[[]api.DebuggerRequest](ctx, c.at(addr), "/peer/v1/debugger-requests?"+query.Encode())
 }
 
-// Misses returns how often debuggers asked one node for symbols that the cluster does not have.
+// Misses returns how often debuggers asked one node for symbols that the cluster does not have, or that it refused.
 func (c *Client) Misses(ctx context.Context, addr string) ([]misses.Miss, error) {
 	out, err := get[Misses](ctx, c.at(addr), "/peer/v1/missing")
-	return out.Misses, err
+	return append(out.Misses, out.Refusals...), err
 }

@@ -27,6 +27,9 @@ var ErrMiss = errors.New("the upstream does not have the file")
 // HeaderWithheld is in the answer of a node that refuses a request only because it may not read source code.
 const HeaderWithheld = "X-Symkeep-Withheld"
 
+// HeaderInvalidToken is in a node's answer without a file, if the node has ignored the request's token.
+const HeaderInvalidToken = "X-Symkeep-Invalid-Token"
+
 // ErrUncertainMiss is the cause of an OutageError if another site does not have the file, but could not ask all of its upstreams.
 var ErrUncertainMiss = errors.New("it is a symkeep cluster, and one of its own upstreams has failed")
 
@@ -270,6 +273,8 @@ func (c *Client) statusError(resp *http.Response, checksum string) error {
 	status := resp.StatusCode
 	text := strings.TrimSpace(fmt.Sprintf("status %d %s", status, http.StatusText(status)))
 	switch {
+	case resp.Header.Get(HeaderInvalidToken) != "": // the other site may have the file for a valid token
+		return errmsg.Advise(&refusal{http.StatusUnauthorized, "the server does not accept the token"}, remedy.Say("check the upstream's secret"))
 	case status == http.StatusNotFound && resp.Header.Get(HeaderDown)+resp.Header.Get(HeaderReason) != "":
 		return &OutageError{Err: ErrUncertainMiss, Status: status}
 	case status == http.StatusNotFound, status == http.StatusGone, status == http.StatusForbidden && c.upstream.ForbiddenIsMiss:

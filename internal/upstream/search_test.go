@@ -180,3 +180,14 @@ func TestRefusedLogin(t *testing.T) {
 		}
 	}
 }
+
+// TestIgnoredTokenIsNoMiss expects that a site notices when another one has revoked its token, although open symbols still arrive.
+func TestIgnoredTokenIsNoMiss(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(upstream.HeaderInvalidToken, "true")
+		w.WriteHeader(http.StatusNotFound)
+	})
+	if got, _ := get(t, catalog.Upstream{URL: s.URL}, upstream.Environment{}, pdbPath, ""); !strings.Contains(got, "check the upstream's secret") {
+		t.Errorf("Get = %q, want the advice to check the secret", got)
+	}
+}

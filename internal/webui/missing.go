@@ -45,8 +45,8 @@ func (u *UI) missing(r request) (*Page, error) {
 		return form, err
 	}
 	v := missingView{MissingSymbols: m, Filter: r.URL.Query(), Chart: missesChart(m.Days), More: m.Total - len(m.Missing)}
-	v.Nameless = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module == "" && !s.Own })
-	v.OtherNames = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module != "" && !s.Own })
+	v.Nameless = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module == "" && isForeignMiss(s) })
+	v.OtherNames = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module != "" && isForeignMiss(s) })
 	if v.More > 0 && q.Limit == 0 {
 		v.All = withParams(r.URL, url.Values{"all": {"true"}})
 	}
@@ -59,6 +59,8 @@ func (u *UI) missing(r request) (*Page, error) {
 	}
 	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: tables}, nil
 }
+
+func isForeignMiss(s api.MissingSymbol) bool { return !s.Own && s.Refusal == "" }
 
 // missesChart shows the number of requests for missing symbols per day.
 func missesChart(days []api.MissesOfDay) Chart {
@@ -77,7 +79,7 @@ func missingTables(r request, list api.MissingSymbols) []*Table {
 		Columns: []string{"Module", "Requests", "Last", "Why", "Package"}}
 	others := &Table{ID: "others", Caption: "Other modules", Empty: "No other files are missing.",
 		Columns: []string{"Module", "Requests", "Last"}}
-	if slices.ContainsFunc(all, func(m api.MissingSymbol) bool { return len(m.Upstreams) > 0 }) {
+	if slices.ContainsFunc(all, func(m api.MissingSymbol) bool { return len(m.Upstreams) > 0 || m.Refusal != "" }) {
 		others.Columns = append(others.Columns, "Why")
 	}
 	if r.exporting() {

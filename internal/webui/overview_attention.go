@@ -108,6 +108,7 @@ func otherAlarms(st api.ClusterStatus) (lines []string) {
 func (a *attention) addMisses(all api.MissingSymbols) {
 	for _, m := range all.Missing {
 		switch l := missingLookup(m); {
+		case m.Refusal != "": // that may be intended
 		case m.Own && len(a.Misses) < attentionRows:
 			a.Misses = append(a.Misses, ownMiss{m, l.module(), cmp.Or(l.reason(), m.Text)})
 		case m.Own:

@@ -76,10 +76,13 @@ func (v Verdict) Summary() string {
 	return render.CleanLine(text)
 }
 
-// Findings returns one line for each code of an error or warning, errors first. A line names the first file and has the advice. The
+// isMinor reports whether uploaders omit a group. GEN-EMBEDS is only a note, but debuggers without a token don't get the file.
+func isMinor(g render.Group) bool { return g.Severity == catalog.Info && g.Label != "GEN-EMBEDS" }
+
+// Findings returns one line for each code that is not minor, errors first. A line names the first file and has the advice. The
 // lines contain no control characters.
 func (v Verdict) Findings() []string {
-	groups := slices.DeleteFunc(slices.Clone(v.groups), func(g render.Group) bool { return g.Severity == catalog.Info })
+	groups := slices.DeleteFunc(slices.Clone(v.groups), isMinor)
 	var lines []string
 	for i, g := range groups {
 		if i == maxLines {

@@ -21,6 +21,7 @@ import (
 // comes from the path, and may be empty.
 func (d *Handler) authorize(rc *fasthttp.RequestCtx, secret string) bool {
 	err := d.gate.AuthorizeDebugger(rc, secret)
+	d.server.AuditDebugger(rc)
 	if err == nil {
 		return true
 	}
@@ -31,7 +32,7 @@ func (d *Handler) authorize(rc *fasthttp.RequestCtx, secret string) bool {
 		return false
 	}
 	refuse(rc)
-	d.server.AuditDebugger(rc, err)
+	d.countUnauthorized(rc)
 	d.cfg.Origins.allow(rc)
 	return false
 }
@@ -47,9 +48,10 @@ func lacksTokenForSources(rc *fasthttp.RequestCtx) bool {
 }
 
 // withhold answers a request that may not read source code. Without a token it is refused, so that the debugger can ask for one.
-// With a token, it is a miss. what is a value of api.HeaderWithheld.
+// With a token, it is a miss. So it is for a client without a User-Agent: dotnet-symbol sends none, and stops using a server after
+// a 401. what is a value of api.HeaderWithheld.
 func withhold(rc *fasthttp.RequestCtx, what string) lookupResult {
-	if gate.DebuggerHasToken(rc) {
+	if gate.DebuggerHasToken(rc) || len(rc.UserAgent()) == 0 {
 		symhttp.Miss(rc)
 	} else {
 		refuse(rc)

@@ -28,6 +28,8 @@ type Upstreams interface {
 	NeedsToken(k symid.Key) bool
 	// ClosesSources reports whether the source code in a file is closed together with the cluster's own.
 	ClosesSources(f *upstream.File) bool
+	// PresetsFor returns the names of the upstreams that are presets without a secret, and may have the file for a key.
+	PresetsFor(k symid.Key) []string
 	ranking.Rater
 	// Blobs opens the files that a Finder has returned. After an error, the Finder searches again.
 	deliver.Blobs
@@ -101,6 +103,20 @@ func (d *Handler) serveForeign(rc *fasthttp.RequestCtx, l symid.Lookup, finders 
 	return result
 }
 
+// servePresetSource answers a request without a token for a source file, if a preset upstream has it. Those servers are public, which
+// is not known of any other upstream. It reports whether it has answered.
+func (d *Handler) servePresetSource(rc *fasthttp.RequestCtx, l symid.Lookup, start time.Time) (lookupResult, bool) {
+	k, ok := upstream.KeyOf(l)
+	if !ok || d.cfg.Upstreams == nil {
+		return 0, false
+	}
+	r := foreignRequest{rc: rc, lookup: l, start: start, only: d.cfg.Upstreams.PresetsFor(k)}
+	if len(r.only) == 0 {
+		return 0, false
+	}
+	return d.tryFinders(&r, d.finders(gate.ScopeOf(rc), l))
+}
+
 // upstreamNeedsToken reports whether a token would let a lookup reach more upstreams.
 func (d *Handler) upstreamNeedsToken(l symid.Lookup) bool {
 	if d.cfg.Upstreams == nil || len(l.Keys) == 0 {
@@ -169,6 +185,9 @@ func (d *Handler) tryForeign(q *foreignRequest, f finder) (lookupResult, error) 
 	rc, l, found := q.rc, q.lookup, d.await(q, f.find)
 	if found.File == nil {
 		return q.answerWithoutFile(found)
+	}
+	if !q.mayRead(found.File.Upstream) {
+		return 0, errMiss
 	}
 	if q.fallback && !d.outranksFallback(q, found.File) {
 		return 0, errMiss

@@ -3,6 +3,7 @@ package debugger
 import (
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +28,7 @@ type foreignRequest struct {
 	lookup symid.Lookup
 	start  time.Time
 	relay  upstream.Relay
+	only   []string // names of the upstreams whose files the client may get; empty means those of the finders
 
 	fallback     bool // a package has a stripped file
 	fallbackRank int  // of that file
@@ -34,6 +36,10 @@ type foreignRequest struct {
 	waiter     upstream.Waiter // zero before identify
 	redirected int
 	crowded    bool // too many other requests wait
+}
+
+func (r *foreignRequest) mayRead(upstreamName string) bool {
+	return len(r.only) == 0 || slices.Contains(r.only, upstreamName)
 }
 
 // identify finds out how the client waits. Most requests do not need that, because this node knows their result.
@@ -77,7 +83,8 @@ func (d *Handler) await(r *foreignRequest, find upstream.Finder) (found upstream
 
 // upstreamURL returns the address at which the client may download a file that is still arriving, or "".
 func (r *foreignRequest) upstreamURL(found upstream.Result) string {
-	if download := found.With(upstream.Downloading); download != nil && download.Cabinet == r.lookup.Packed && r.lookup.Section == "" {
+	download := found.With(upstream.Downloading)
+	if download != nil && r.mayRead(download.Upstream) && download.Cabinet == r.lookup.Packed && r.lookup.Section == "" {
 		return download.Redirect
 	}
 	return ""

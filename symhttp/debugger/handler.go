@@ -76,6 +76,8 @@ type Config struct {
 	Origins Origins
 	// Misses counts the keys that get 404. Default nil: they are not counted.
 	Misses *misses.Counter
+	// Refusals counts the keys that debuggers were not allowed to download. Default nil: they are not counted.
+	Refusals *misses.Counter
 	// Used is called with the package of each file that a debugger gets. Default nil.
 	Used func(catalog.PackageID)
 	// Requests stores the latest requests for people who test their settings. Default nil: they are not stored.
@@ -149,7 +151,7 @@ func (d *Handler) AnswerCached(rc *fasthttp.RequestCtx, secret string) bool {
 		start := time.Now()
 		r = d.inScope(rc, r)
 		d.answer(rc, r, start)
-		d.finishMiss(rc, r, start)
+		d.finish(rc, r, start)
 	}
 	d.record(rc)
 	return true
@@ -170,7 +172,7 @@ func (d *Handler) Answer(rc *fasthttp.RequestCtx, path, secret string) {
 		symhttp.Text(rc, http.StatusOK, "symkeep "+d.server.Config().Version+"\n")
 	default:
 		start := time.Now()
-		d.finishMiss(rc, d.lookup(rc, path, start), start)
+		d.finish(rc, d.lookup(rc, path, start), start)
 	}
 	d.record(rc)
 }

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/serve/deliver"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/sleep"
+	"symkeep/internal/upstream"
 	"symkeep/symhttp"
 	"symkeep/symhttp/gate"
 )
@@ -54,6 +55,9 @@ func (d *Handler) answer(rc *fasthttp.RequestCtx, r *resolution, start time.Time
 }
 
 func (d *Handler) answered(rc *fasthttp.RequestCtx, route lookupRoute, result lookupResult, start time.Time) {
+	if rc.Response.StatusCode() >= http.StatusBadRequest && gate.DebuggerTokenError(rc) != nil { // proxies may cache other answers
+		rc.Response.Header.Set(upstream.HeaderInvalidToken, "true")
+	}
 	d.cfg.Origins.allow(rc)
 	d.counts.add(route, result, start)
 }
@@ -85,8 +89,11 @@ func (d *Handler) metadata(rc *fasthttp.RequestCtx) {
 // serveFile answers a request and returns the result for metrics. If the bytes cannot be reached, it
 // retries for the time of reachTimeout, beginning with the search for the file.
 func (d *Handler) serveFile(rc *fasthttp.RequestCtx, r *resolution, start time.Time) lookupResult {
-	if isSource(r.lookup) && lacksTokenForSources(rc) { // whether or not the file exists
-		return withhold(rc, api.WithheldSource)
+	if isSource(r.lookup) && lacksTokenForSources(rc) {
+		if result, ok := d.servePresetSource(rc, r.lookup, start); ok {
+			return result
+		}
+		return withhold(rc, api.WithheldSource) // whether or not the file exists
 	}
 	if r.missing {
 		return d.serveForeign(rc, r.lookup, r.finders, start)
@@ -278,21 +285,4 @@ func statusOf(status int) lookupResult {
 		return resultNotAcceptable
 	}
 	return resultHit
-}
-
-// finishMiss counts a request of a debugger that came at a time and was answered with 404. If a person opened the address in a
-// browser, the request does not count, and the answer explains why the symbol is not served. A path that is not a key has a lookup
-// without keys.
-func (d *Handler) finishMiss(rc *fasthttp.RequestCtx, r *resolution, at time.Time) {
-	switch withheld := string(rc.Response.Header.Peek(api.HeaderWithheld)); {
-	case rc.Response.StatusCode() != http.StatusNotFound || len(r.lookup.Keys) == 0:
-	case withheld != "" && withheld != api.WithheldUpstream: // the file is not missing
-	case symhttp.FromBrowser(rc):
-		d.server.ExplainMiss(rc)
-	case !r.probe && len(rc.Request.Header.Peek(api.HeaderProbe)) == 0:
-		from, _ := d.proxies.Client(rc)
-		d.cfg.Misses.Add(&r.symbol, from, at)
-	default:
-		d.addBinaryHint(rc, r.lookup)
-	}
 }

@@ -26,6 +26,7 @@ func (d *Handler) answerProfiler(rc *fasthttp.RequestCtx, path, secret string) {
 		return
 	}
 	err := d.gate.AuthorizeDebugger(rc, secret)
+	d.server.AuditDebugger(rc)
 	switch {
 	case errors.Is(err, api.ErrRefused):
 		err = gate.ErrDebuggerToken

@@ -7,6 +7,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/symhttp"
+	"symkeep/symhttp/gate"
 )
 
 // maxRecordedPath bounds the path of a recorded request, in bytes.
@@ -24,6 +25,12 @@ func (d *Handler) record(rc *fasthttp.RequestCtx) {
 	q := api.DebuggerRequest{
 		Time: time.Now().UTC(), Node: d.server.Config().Node, Client: symhttp.Clip(string(rc.UserAgent())),
 		Method: symhttp.MethodLabel(rc), Path: path[:min(len(path), maxRecordedPath)], Withheld: string(rc.Response.Header.Peek(api.HeaderWithheld)),
+	}
+	if rc.UserValue(outOfScopeKey{}) != nil {
+		q.Withheld = api.WithheldScope
+	}
+	if err := gate.DebuggerTokenError(rc); err != nil {
+		q.TokenError = err.Error()
 	}
 	if !rc.Hijacked() { // otherwise the connection was reset, and there is no status
 		q.Status = rc.Response.StatusCode()

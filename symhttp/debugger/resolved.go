@@ -27,6 +27,8 @@ type resolution struct {
 	probe   bool // the miss is only a step towards a portable PDB that is served
 	symbol  misses.Symbol
 
+	outOfScope bool // the miss is due to the scope; the client must not learn that
+
 	route     lookupRoute
 	lookup    symid.Lookup
 	candidate catalog.Candidate
@@ -105,9 +107,20 @@ func (d *Handler) resolve(rc *fasthttp.RequestCtx, r *resolution) {
 	if r.missing {
 		r.finders = d.finders(r.scope, r.lookup)
 		r.probe = d.hasPortablePDB(r.scope, r.lookup)
+		r.outOfScope = d.isOutOfScope(r.scope, r.lookup)
 	}
 	_, r.msfz = msfzKey(r.lookup)
 	d.resolved.put(rc.Request.Header.RequestURI(), r)
+}
+
+// isOutOfScope reports whether the cluster serves a file that was not found within a scope.
+func (d *Handler) isOutOfScope(scope catalog.Scope, l symid.Lookup) bool {
+	mayHide := len(scope.Products) > 0 || scope.NoSources && isSource(l)
+	if !mayHide {
+		return false
+	}
+	_, err := d.cfg.Locator.LocateNow(l.Keys)
+	return err == nil
 }
 
 // inScope returns the resolution for the scope of an authorized request. known is the result of Handler.known.

@@ -3,6 +3,7 @@ package gate
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -62,11 +63,17 @@ func HadSecretInPath(rc *fasthttp.RequestCtx) bool { return rc.UserValue(cutKey{
 
 // AuthorizeDebugger returns an error that wraps api.ErrRefused if a request to read symbols is not allowed. secret is the
 // result of CutSecret.
+//
+// An invalid token counts as none, because a debugger would lose even the open symbols without saying why. An API token that others
+// could read is refused, so that its owner stops sending it.
 func (g *Gate) AuthorizeDebugger(rc *fasthttp.RequestCtx, secret string) error {
-	if strings.HasPrefix(secret, string(access.API)) {
-		return ErrSecretInPath
+	t, err := g.debuggerLogin(rc, secret)
+	if errors.Is(err, api.ErrRefused) {
+		rc.SetUserValue(tokenErrorKey{}, err)
 	}
-	t, err := g.login(rc, access.Canonical(cmp.Or(secret, HeaderSecret(&rc.Request))), g.debuggerFailed)
+	if _, isInvalid := errors.AsType[invalidTokenError](err); isInvalid {
+		t, err = nil, nil
+	}
 	if err != nil {
 		return err
 	}
@@ -79,6 +86,13 @@ func (g *Gate) AuthorizeDebugger(rc *fasthttp.RequestCtx, secret string) error {
 		err = api.ErrRefused
 	}
 	return err
+}
+
+func (g *Gate) debuggerLogin(rc *fasthttp.RequestCtx, secretInPath string) (*catalog.Token, error) {
+	if strings.HasPrefix(secretInPath, string(access.API)) {
+		return nil, ErrSecretInPath
+	}
+	return g.login(rc, access.Canonical(cmp.Or(secretInPath, HeaderSecret(&rc.Request))), g.debuggerFailed)
 }
 
 // ClosesOnlySources reports whether debuggers get symbols without a token, but no source code.

@@ -29,14 +29,23 @@ func TestDebuggerTokens(t *testing.T) {
 			{"an API token in a header", local, "", apiToken, true},
 			{"an API token over plain HTTP", remote, "", apiToken, false},
 			{"an API token in the path", local, apiToken, "", false},
-			{"an expired token", remote, expired, "", false},
-			{"an unknown token", remote, access.NewSecret(access.Debugger), "", false},
+			{"an expired token", remote, expired, "", !closed},
+			{"an unknown token", remote, access.NewSecret(access.Debugger), "", !closed},
+			{"a mistyped token", remote, "skd_TOKEN", "", !closed},
+			{"an unknown API token", local, "", access.NewSecret(access.API), !closed},
 		} {
 			rc := post(tt.from, bearer(tt.inHeader))
 			if err := w.AuthorizeDebugger(rc, tt.inPath); !errors.Is(err, refusedUnless(tt.allowed)) {
 				t.Errorf("%s, closed: %t: error = %v, want it allowed: %t", tt.what, closed, err, tt.allowed)
 			}
-			hasToken := tt.allowed && tt.inPath+tt.inHeader != ""
+			sent := tt.inPath + tt.inHeader
+			hasToken := tt.allowed && (strings.EqualFold(sent, valid) || sent == apiToken)
+			if isWrong := sent != "" && !hasToken; (DebuggerTokenError(rc) != nil) != isWrong {
+				t.Errorf("%s: token error = %v, want one: %t", tt.what, DebuggerTokenError(rc), isWrong)
+			}
+			if tt.allowed && MayReadSources(rc) != hasToken {
+				t.Errorf("%s: may read sources: %t", tt.what, !hasToken)
+			}
 			if DebuggerHasToken(rc) != hasToken || ScopeOf(rc).Products.Excludes("tool") != hasToken {
 				t.Errorf("%s: has a token: %t, scope = %+v, want %t and its scope", tt.what, DebuggerHasToken(rc), ScopeOf(rc), hasToken)
 			}
@@ -63,22 +72,28 @@ func TestCutSecret(t *testing.T) {
 	}
 }
 
-func TestRevokedDebuggerIsReportedHourly(t *testing.T) {
+func TestInvalidDebuggerIsReportedHourly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, secret := newWorld(t, closedAPI), access.NewSecret(access.Debugger)
-		wantReport := func(when string, want bool) {
+		wantReport := func(when, secret, label string, want bool) {
 			t.Helper()
 			rc := post(remote)
-			origin, got := w.RevokedDebugger(rc, w.AuthorizeDebugger(rc, secret))
-			if got != want || want && (origin.Label != "laptop" || origin.Addr != remote) {
+			if err := w.AuthorizeDebugger(rc, secret); err != nil {
+				t.Fatal(err)
+			}
+			origin, got := w.ReportDebugger(rc)
+			if got != want || want && (origin.Label != label || origin.Addr != remote) {
 				t.Errorf("%s: reported: %t, as %+v, want %t", when, got, origin, want)
 			}
 		}
-		wantReport("a token of another cluster", false)
+		wantReport("no token", "", "", false)
+		wantReport("a mistyped token", "skd_TOKEN", "", true)
+		wantReport("another unknown token", access.NewSecret(access.Debugger), "", false)
+		wantReport("an expired token", w.add(catalog.Token{Debugger: true, Label: "old", Expires: time.Now().Add(-time.Second)}), "old", true)
 		w.tokenErr = &catalog.RevokedError{Label: "laptop"}
-		wantReport("the first request", true)
-		wantReport("the second request", false)
+		wantReport("the first request", secret, "laptop", true)
+		wantReport("the second request", secret, "laptop", false)
 		time.Sleep(reportEvery)
-		wantReport("an hour later", true)
+		wantReport("an hour later", secret, "laptop", true)
 	})
 }

@@ -53,7 +53,8 @@ type Gate struct {
 	hosts      Hosts
 	accessWait time.Duration
 	failures   failures
-	reported   reported
+
+	reported, reportedUnknown reported // see ReportDebugger
 
 	mu     sync.RWMutex
 	at     uint64                            // version of the catalog from which cached was read
@@ -92,7 +93,7 @@ func (g *Gate) AuthorizeFiltered(rc *fasthttp.RequestCtx, need catalog.Role, rea
 		rc.SetUserValue(tokenKey{}, t)
 	}
 	if err != nil {
-		nameUnknownToken(&who.Origin, err)
+		nameInvalidToken(&who.Origin, err)
 		return err
 	}
 	if err := g.limitSources(rc, t, catalog.Access.ClosesAPISources); err != nil {
@@ -188,9 +189,8 @@ func (g *Gate) access() (catalog.Access, error) {
 	return a, err
 }
 
-// login returns the token that belongs to the secret in a request or else to its cookie, or nil if the request has neither. An
-// invalid token is an error even if the request needs none, because its owner must notice that it does not
-// work. For an expired token, login returns the token and an error. It calls failed for a secret that belongs to no token.
+// login returns the token that belongs to the secret in a request or else to its cookie, or nil if the request has neither.
+// For an expired token, login returns the token and an error. It calls failed for a secret that belongs to no token.
 func (g *Gate) login(rc *fasthttp.RequestCtx, secret string, failed func(from netip.Addr, secret string)) (*catalog.Token, error) {
 	if secret == "" {
 		var err error
@@ -209,7 +209,7 @@ func (g *Gate) login(rc *fasthttp.RequestCtx, secret string, failed func(from ne
 	}
 	t, err := g.token(secret)
 	if t != nil && t.Expired(time.Now()) {
-		return t, unauthorized(remedy.SetToken.With("a new token"), "token %s (%s) expired at %s", t.ID(), t.Label, t.Expires.UTC().Format(time.RFC3339))
+		return t, expiredToken(t)
 	}
 	if errors.Is(err, api.ErrRefused) {
 		failed(from, secret)
@@ -228,7 +228,7 @@ func (g *Gate) token(secret string) (*catalog.Token, error) {
 		return t, nil
 	}
 	if _, err := access.ParseSecret(secret); err != nil {
-		return nil, unauthorized(remedy.SetToken.With("the complete token"), "the token is mistyped or incomplete")
+		return nil, errMistyped
 	}
 	row, err := g.catalog.Token(hash)
 	switch {

@@ -12,7 +12,10 @@ func WithChecksum(b []byte) []byte {
 		return b
 	}
 	b = bytes.Clone(b)
-	copy(b, magic+string(version))
+	copy(b, magic)
+	if b[len(magic)] != refusalVersion {
+		b[len(magic)] = plainVersion
+	}
 	binary.BigEndian.PutUint32(b[len(magic)+1:], crc32.Checksum(b[headLen:], castagnoli))
 	return b
 }

@@ -14,16 +14,24 @@ import (
 	"slices"
 	"time"
 
+	"symkeep/internal/api"
 	"symkeep/internal/symid"
 	"symkeep/internal/sys/durable"
 )
 
+// Names of the files in a data directory. Refusals have their own, so that earlier releases can still read the misses.
 const (
-	fileName  = "misses"
-	asideName = "misses.unread" // a file that this version cannot read
-	magic     = "SYMKMIS"       // followed by the version
-	version   = '1'
-	headLen   = len(magic) + 1 + crc32.Size
+	MissesFile   = "misses"
+	RefusalsFile = "refusals"
+)
+
+const (
+	asideSuffix = ".unread" // of a file that this version cannot read
+	magic       = "SYMKMIS" // followed by the version
+	headLen     = len(magic) + 1 + crc32.Size
+
+	plainVersion   = '1'
+	refusalVersion = '2' // each key ends with its refusal
 )
 
 // MaxFileBytes bounds a file that Open reads. Save never writes so much, because the names and ids of keys
@@ -32,17 +40,17 @@ const MaxFileBytes = 16 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Open returns a Counter with the counts that Save wrote to a directory. If the file is damaged or of a newer version, it
+// Open returns a Counter with the counts that Save wrote to a file. If the file is damaged or of a newer version, it
 // renames the file and starts with no counts.
-func Open(dir string, log *slog.Logger) *Counter {
+func Open(path string, log *slog.Logger) *Counter {
 	c := New()
-	all, err := read(filepath.Join(dir, fileName))
+	all, err := read(path)
 	switch {
 	case err == nil:
 		c.restore(all)
 	case !errors.Is(err, fs.ErrNotExist):
-		aside := filepath.Join(dir, asideName)
-		err = errors.Join(err, durable.Rename(filepath.Join(dir, fileName), aside))
+		aside := path + asideSuffix
+		err = errors.Join(err, durable.Rename(path, aside))
 		log.Warn("cannot read the miss counts, renamed the file and reset the counts", "file", aside, "err", err)
 	}
 	return c
@@ -61,16 +69,16 @@ func read(path string) ([]Miss, error) {
 	return Decode(b)
 }
 
-// Save writes the counts to a directory. A crash leaves the old file or the new one.
-func (c *Counter) Save(dir string, now time.Time) error {
-	return durable.WriteFile(dir, fileName, Encode(c.All(now)))
+// Save writes the counts to a file. A crash leaves the old file or the new one.
+func (c *Counter) Save(path string, now time.Time) error {
+	return durable.WriteFile(filepath.Dir(path), filepath.Base(path), Encode(c.All(now)))
 }
 
 // restore adds saved counts to an empty Counter.
 func (c *Counter) restore(all []Miss) {
 	slices.SortFunc(all, func(a, b Miss) int { return a.Last.Compare(b.Last) }) // the order in which new keys are replaced
 	for _, m := range all {
-		e := &entry{hash: c.hash(m.Key), key: m.Key, named: m.Key.Name != "", first: m.First.Unix(), last: m.Last.Unix(), inherited: m.inherited}
+		e := &entry{hash: c.hash(m.Key, m.Refusal), key: m.Key, refusal: m.Refusal, named: m.Key.Name != "", first: m.First.Unix(), last: m.Last.Unix(), inherited: m.inherited}
 		copy(e.counts[:], m.Counts)
 		s := &c.shards[e.hash%shardCount]
 		switch {
@@ -85,6 +93,10 @@ func (c *Counter) restore(all []Miss) {
 
 // Encode returns the content of a file with the counts.
 func Encode(all []Miss) []byte {
+	version := plainVersion
+	if slices.ContainsFunc(all, func(m Miss) bool { return m.Refusal != "" }) {
+		version = refusalVersion
+	}
 	b := make([]byte, headLen, headLen+64*len(all))
 	for _, m := range all {
 		b = append(b, byte(m.Key.Kind), byte(m.Key.Artifact)) // values below 128 are the same as varints
@@ -96,6 +108,9 @@ func Encode(all []Miss) []byte {
 		b = append(b, byte(len(m.Counts)))
 		for _, n := range m.Counts {
 			b = binary.AppendUvarint(b, uint64(n))
+		}
+		if version == refusalVersion {
+			b = appendText(b, string(m.Refusal))
 		}
 	}
 	copy(b, magic+string(version))
@@ -112,8 +127,9 @@ func Decode(b []byte) ([]Miss, error) {
 	switch {
 	case len(b) < headLen || len(b) > MaxFileBytes || string(b[:len(magic)]) != magic:
 		return nil, fmt.Errorf("the file has %d bytes, expected %d to %d bytes starting with %s", len(b), headLen, MaxFileBytes, magic)
-	case b[len(magic)] != version:
-		return nil, fmt.Errorf("format version %q, expected %q: the file was written by a different symkeep version", b[len(magic)], version)
+	case b[len(magic)] != plainVersion && b[len(magic)] != refusalVersion:
+		return nil, fmt.Errorf("format version %q, expected %q or %q: the file was written by a different symkeep version",
+			b[len(magic)], plainVersion, refusalVersion)
 	case binary.BigEndian.Uint32(b[len(magic)+1:]) != crc32.Checksum(b[headLen:], castagnoli):
 		return nil, errors.New("checksum mismatch: the file is corrupt")
 	}
@@ -121,6 +137,9 @@ func Decode(b []byte) ([]Miss, error) {
 	var all []Miss
 	for len(r.rest) > 0 {
 		m := r.miss()
+		if b[len(magic)] == refusalVersion {
+			m.Refusal = api.Refusal(r.text())
+		}
 		if r.err == nil {
 			r.err = check(m)
 		}

@@ -2,6 +2,7 @@ package misses_test
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -32,32 +33,33 @@ func some(t testing.TB) *misses.Counter {
 // sorted returns all keys in a fixed order.
 func sorted(c *misses.Counter, now time.Time) []misses.Miss {
 	all := c.All(now)
-	slices.SortFunc(all, func(a, b misses.Miss) int { return strings.Compare(string(a.Key.Index()), string(b.Key.Index())) })
+	slices.SortFunc(all, func(a, b misses.Miss) int {
+		return cmp.Or(cmp.Compare(a.Key.Index(), b.Key.Index()), cmp.Compare(a.Refusal, b.Refusal))
+	})
 	return all
 }
 
 func TestSave(t *testing.T) {
-	dir, now := t.TempDir(), start.AddDate(0, 0, 8)
+	path, now := filepath.Join(t.TempDir(), misses.MissesFile), start.AddDate(0, 0, 8)
 	log := new(bytes.Buffer)
-	open := func() *misses.Counter { return misses.Open(dir, slog.New(slog.NewTextHandler(log, nil))) }
+	open := func() *misses.Counter { return misses.Open(path, slog.New(slog.NewTextHandler(log, nil))) }
 	if got := open().All(now); len(got) != 0 || log.Len() > 0 {
 		t.Errorf("without a file: %v, log %s", got, log)
 	}
 	c := some(t)
-	if err := c.Save(dir, now); err != nil {
+	if err := c.Save(path, now); err != nil {
 		t.Fatal(err)
 	}
 	again := open()
 	if got, want := fmt.Sprint(sorted(again, now)), fmt.Sprint(sorted(c, now)); got != want {
 		t.Errorf("read = %s\nwant %s", got, want)
 	}
-	path := filepath.Join(dir, "misses")
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	newer := bytes.Clone(whole)
-	newer[7]++
+	newer[7] = '3'
 	damaged := bytes.Clone(whole)
 	damaged[len(whole)/2] ^= 1
 	for cause, content := range map[string][]byte{"different symkeep version": newer, "corrupt": damaged, "expected": whole[:5], "bytes": make([]byte, misses.MaxFileBytes+1)} {
@@ -74,22 +76,27 @@ func TestSave(t *testing.T) {
 	}
 }
 
-// TestGolden reads the file of version 1.
+// TestGolden reads a file of each version, and expects that the same counts are still written that way. Earlier releases read only
+// version 1.
 func TestGolden(t *testing.T) {
 	now := start.AddDate(0, 0, 8)
-	want := sorted(some(t), now)
-	path := filepath.Join("testdata", "misses-1")
-	if *update {
-		if err := os.WriteFile(path, misses.Encode(want), 0o644); err != nil {
+	for name, c := range map[string]*misses.Counter{"misses-1": some(t), "refusals-2": someRefusals(t)} {
+		want, path := sorted(c, now), filepath.Join("testdata", name)
+		if *update {
+			if err := os.WriteFile(path, misses.Encode(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b, err := os.ReadFile(path)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := misses.Decode(b); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("%s = %v, %v\nwant %v", path, got, err, want)
+		if got, err := misses.Decode(b); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("%s = %v, %v\nwant %v", path, got, err, want)
+		}
+		if !bytes.Equal(b, misses.Encode(want)) {
+			t.Errorf("%s differs from what Encode writes", path)
+		}
 	}
 }
 
@@ -109,18 +116,19 @@ func TestFull(t *testing.T) {
 	if len(b) > misses.MaxFileBytes || len(all) < misses.MaxKeys-100 {
 		t.Errorf("%d keys in %d bytes, want about %d in at most %d", len(all), len(b), misses.MaxKeys, misses.MaxFileBytes)
 	}
-	dir := t.TempDir()
-	if err := c.Save(dir, now); err != nil {
+	path := filepath.Join(t.TempDir(), misses.MissesFile)
+	if err := c.Save(path, now); err != nil {
 		t.Fatal(err)
 	}
 	// Another hash assigns some keys to sketches that are full.
-	if got := len(misses.Open(dir, slog.New(slog.DiscardHandler)).All(now)); got < misses.MaxKeys*9/10 {
+	if got := len(misses.Open(path, slog.New(slog.DiscardHandler)).All(now)); got < misses.MaxKeys*9/10 {
 		t.Errorf("%d keys after a restart, want about %d", got, misses.MaxKeys)
 	}
 }
 
 func FuzzDecode(f *testing.F) {
 	f.Add(misses.Encode(some(f).All(start.AddDate(0, 0, 8))))
+	f.Add(misses.Encode(someRefusals(f).All(start)))
 	f.Add(misses.Encode(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = misses.WithChecksum(b)

@@ -3,16 +3,21 @@ package misses
 import (
 	"math"
 
+	"symkeep/internal/api"
 	"symkeep/internal/symid"
 )
 
-// Merge adds the counts of several nodes. It returns each key once, in the order of the first appearance.
+// Merge adds the counts of several nodes. It returns each key and refusal once, in the order of the first appearance.
 func Merge(lists ...[]Miss) []Miss {
 	var all []Miss
-	at := map[symid.IndexKey]int{}
+	type identity struct {
+		key     symid.IndexKey
+		refusal api.Refusal
+	}
+	at := map[identity]int{}
 	for _, list := range lists {
 		for _, m := range list {
-			index := m.Key.Index()
+			index := identity{m.Key.Index(), m.Refusal}
 			i, seen := at[index]
 			if !seen {
 				at[index] = len(all)

@@ -1,4 +1,5 @@
-// Package misses counts requests for symbols that the cluster does not have, in limited memory.
+// Package misses counts requests for symbols that the cluster does not have, in limited memory. A second Counter counts the
+// requests that were refused, for each key and reason.
 //
 // A key is counted once per client and hour, because debuggers request several spellings of a key, and repeat
 // requests. Keys that were counted once and keys that were counted more often are stored separately. So a
@@ -23,6 +24,7 @@ import (
 	"sync"
 	"time"
 
+	"symkeep/internal/api"
 	"symkeep/internal/symid"
 )
 
@@ -44,6 +46,8 @@ type Miss struct {
 	First  time.Time `json:"first"` // first request, in UTC and without fractions of a second
 	Last   time.Time `json:"last"`
 	Counts []uint16  `json:"counts"` // count on the day of Last, then on each day before it, at most Days
+
+	Refusal api.Refusal `json:"refusal,omitempty"` // empty if the file was not found
 
 	inherited uint32 // see entry
 }
@@ -68,8 +72,9 @@ func New() *Counter {
 
 // A Symbol is what a lookup requests, prepared for Add of one Counter. Requests for the same symbol are counted together.
 type Symbol struct {
-	hash uint64 // 0 if the requests do not count
-	key  symid.Key
+	hash    uint64 // 0 if the requests do not count
+	key     symid.Key
+	refusal api.Refusal
 }
 
 // Symbol returns the symbol of a lookup. Requests for sections and source files do not count.
@@ -78,7 +83,20 @@ func (c *Counter) Symbol(l symid.Lookup) Symbol {
 	if c == nil || !ok {
 		return Symbol{}
 	}
-	return Symbol{c.hash(k), k}
+	return Symbol{hash: c.hash(k, ""), key: k}
+}
+
+// Refused returns the symbol of a lookup that was refused for a reason. A section or source file counts for the module's debug file.
+func (c *Counter) Refused(l symid.Lookup, why api.Refusal) Symbol {
+	if l.Source != "" {
+		l.Keys = []symid.Key{symid.BuildIDKey(symid.BuildID(l.Keys[0].ID), symid.Debuginfo, "")}
+	}
+	l.Source, l.Section = "", ""
+	k, ok := keyOf(l)
+	if c == nil || !ok {
+		return Symbol{}
+	}
+	return Symbol{c.hash(k, why), k, why}
 }
 
 // Add counts a request that a client sent at a time.
@@ -92,6 +110,19 @@ func (c *Counter) Add(s *Symbol, client netip.Addr, now time.Time) {
 	shard.add(s, bitOf(client), now.Unix())
 }
 
+// Retract undoes the Add of a client, if that was in the same hour.
+func (c *Counter) Retract(s *Symbol, client netip.Addr, now time.Time) {
+	if c == nil || s.hash == 0 {
+		return
+	}
+	shard := &c.shards[s.hash%shardCount]
+	shard.mu.Lock()
+	defer shard.mu.Unlock()
+	if e := shard.entries[s.hash]; e != nil {
+		e.uncount(bitOf(client), now.Unix())
+	}
+}
+
 // bitOf returns the bit of a client in entry.clients. The 256 addresses of an IPv4 network have different
 // bits.
 func bitOf(client netip.Addr) uint8 {
@@ -99,10 +130,10 @@ func bitOf(client netip.Addr) uint8 {
 	return b[15] + 31*b[14] + 97*b[13]
 }
 
-// hash identifies a key: two keys with the same Index have the same hash.
-func (c *Counter) hash(k symid.Key) uint64 {
+// hash identifies a key and a reason: two keys with the same Index have the same hash.
+func (c *Counter) hash(k symid.Key, why api.Refusal) uint64 {
 	var room [128]byte
-	return maphash.Bytes(c.seed, k.AppendIndex(room[:0]))
+	return maphash.Bytes(c.seed, k.AppendIndex(append(room[:0], why...)))
 }
 
 // All returns all keys that were requested in the last Days days. They are not sorted.
@@ -117,7 +148,7 @@ func (c *Counter) All(now time.Time) []Miss {
 // Remove deletes keys, for example because the cluster has their files now.
 func (c *Counter) Remove(keys []symid.Key) {
 	for _, k := range keys {
-		hash := c.hash(k)
+		hash := c.hash(k, "")
 		s := &c.shards[hash%shardCount]
 		s.mu.Lock()
 		if e := s.entries[hash]; e != nil {
@@ -174,10 +205,11 @@ type entry struct {
 	named   bool      // key.Name is set
 	often   bool      // in shard.often
 
-	hash   uint64
-	key    symid.Key
-	first  int64 // Unix time, s
-	counts [Days]uint16
+	hash    uint64
+	key     symid.Key
+	refusal api.Refusal
+	first   int64 // Unix time, s
+	counts  [Days]uint16
 
 	// inherited is the weight of the entry that this one replaced. The replaced entry may have been for the
 	// same key, so the count may be too low by this number.
@@ -189,7 +221,7 @@ func (s *shard) add(r *Symbol, client uint8, now int64) {
 	if e == nil {
 		k := r.key
 		k.ID, k.Name = strings.Clone(k.ID), strings.Clone(k.Name) // copy them, because they are part of the request
-		e = &entry{hash: r.hash, key: k, named: k.Name != "", first: now, last: now}
+		e = &entry{hash: r.hash, key: k, refusal: r.refusal, named: k.Name != "", first: now, last: now}
 		e.count(client, now)
 		s.insert(e)
 		return
@@ -263,6 +295,15 @@ func (e *entry) count(client uint8, now int64) bool {
 	return true
 }
 
+// uncount undoes count, if the client was counted in this hour. appendTo deletes an entry that has no counts left.
+func (e *entry) uncount(client uint8, now int64) {
+	word, bit := &e.clients[client/64], uint64(1)<<(client%64)
+	if now/3600 == e.hour && *word&bit != 0 && e.counts[0] > 0 {
+		*word &^= bit
+		e.counts[0]--
+	}
+}
+
 // weight returns the number by which the sketch compares entries. It is an upper limit for the requests of
 // the key in the last Days days.
 func (e *entry) weight(now int64) (n uint32) {
@@ -291,7 +332,7 @@ func (s *shard) appendTo(all []Miss, now int64) []Miss {
 			s.remove(e)
 			continue
 		}
-		all = append(all, Miss{Key: e.key, First: at(e.first), Last: at(e.last), Counts: slices.Clone(counts), inherited: e.inherited})
+		all = append(all, Miss{Key: e.key, Refusal: e.refusal, First: at(e.first), Last: at(e.last), Counts: slices.Clone(counts), inherited: e.inherited})
 	}
 	return all
 }

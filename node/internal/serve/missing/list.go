@@ -23,7 +23,7 @@ const maxDemoted = 1000
 
 // PeerMisses returns the counts of this node.
 func (s *Service) PeerMisses(context.Context) (peerapi.Misses, error) {
-	return peerapi.Misses{Misses: s.counts.All(time.Now())}, nil
+	return peerapi.Misses{Misses: s.counts.All(time.Now()), Refusals: s.refusals.All(time.Now())}, nil
 }
 
 // ListMissing adds the counts of all members, and omits symbols that were pushed or fetched since.
@@ -55,7 +55,7 @@ func (s *Service) ListMissing(ctx context.Context, q api.MissingQuery) (api.Miss
 	return out, nil
 }
 
-// byImportance sorts symbols of own products first, then the symbols with the most requests.
+// byImportance sorts symbols of own products first. Within each group, misses come before refusals, and are sorted by their requests.
 func byImportance(a, b api.MissingSymbol) int {
 	if a.Own != b.Own {
 		if a.Own {
@@ -63,10 +63,16 @@ func byImportance(a, b api.MissingSymbol) int {
 		}
 		return 1
 	}
-	return cmp.Or(b.Count-a.Count, b.Last.Compare(a.Last), strings.Compare(a.Key, b.Key))
+	if aIsMiss := a.Refusal == ""; aIsMiss != (b.Refusal == "") {
+		if aIsMiss {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(b.Count-a.Count, b.Last.Compare(a.Last), strings.Compare(a.Key, b.Key), cmp.Compare(a.Refusal, b.Refusal))
 }
 
-// findMissing returns the symbols that match the query and are still missing.
+// findMissing returns the symbols that match the query and are still missing, or were refused.
 func (s *Service) findMissing(sel *selection, counts []misses.Miss) ([]api.MissingSymbol, error) {
 	found := []api.MissingSymbol{}
 	names := ownNames{fsm: s.fsm, known: map[string]bool{}}
@@ -76,16 +82,20 @@ func (s *Service) findMissing(sel *selection, counts []misses.Miss) ([]api.Missi
 			continue
 		}
 		path := pathOf(m.Key)
-		if arrived, err := s.arrived(path); arrived || err != nil {
-			if err != nil {
-				return nil, err
-			}
+		served, err := s.arrived(path)
+		if err != nil {
+			return nil, err
+		}
+		if served && m.Refusal == "" {
 			continue
 		}
 		symbol := newSymbol(m, path)
 		symbol.Count = n
 		if err := names.complete(&symbol, m.Key); err != nil {
 			return nil, err
+		}
+		if m.Refusal == api.RefusedSource && !served && !symbol.Own {
+			continue // gdb also requests the sources of system libraries, which a token would not provide
 		}
 		if sel.includes(symbol) {
 			sel.add(m)
@@ -113,6 +123,10 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (out e
 		return out, err
 	}
 	for i, a := range answers {
+		if found[i].Refusal != "" {
+			out.missing = append(out.missing, explainRefusal(found[i], a))
+			continue
+		}
 		if a.IsServed() || a.Answer == api.AnswerPartial {
 			continue // it was pushed a moment ago, or fetched from an upstream since the request
 		}
@@ -133,7 +147,7 @@ func (s *Service) explain(ctx context.Context, found []api.MissingSymbol) (out e
 func (s *Service) askMembers(ctx context.Context) (sum []misses.Miss, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	all := [][]misses.Miss{s.counts.All(time.Now())}
+	all := [][]misses.Miss{s.counts.All(time.Now()), s.refusals.All(time.Now())}
 	for a := range members.Ask(ctx, s.members.Others(), func(ctx context.Context, m catalog.Member) ([]misses.Miss, error) {
 		if !s.members.Works(m.ID) {
 			return nil, errmsg.Errorf(catalog.ErrUnavailable, "node %s is dead", m.Name)

@@ -1,11 +1,13 @@
-// Package missing lists the symbols that debuggers requested and the cluster does not have. Each node counts the requests
-// that it answered with 404, and stores the counts in its data directory, not in the catalog. A list adds the counts of all
+// Package missing lists the symbols that debuggers requested and did not get. Each node counts the requests
+// that it answered with 404 or refused, and stores the counts in its data directory, not in the catalog. A list adds the counts of all
 // nodes.
 package missing
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"path/filepath"
 	"time"
 
 	"symkeep/internal/peerapi"
@@ -22,7 +24,7 @@ const saveEvery = time.Hour
 
 // A Config has the parts of the node that a Service needs.
 type Config struct {
-	DataDir   string // contains the file with the counts of this node
+	DataDir   string // contains the files with the counts of this node
 	Catalog   *raftfsm.FSM
 	Cluster   cluster.Client
 	Members   *members.Directory
@@ -41,18 +43,24 @@ type Service struct {
 	explainer *explain.Explainer
 	log       *slog.Logger
 	counts    *misses.Counter
+	refusals  *misses.Counter
 }
 
 // New returns a Service, and reads the counts that were saved.
 func New(cfg Config) *Service {
 	return &Service{
 		dir: cfg.DataDir, fsm: cfg.Catalog, cluster: cfg.Cluster, members: cfg.Members, peers: cfg.Peers, explainer: cfg.Explainer,
-		log: cfg.Logger, counts: misses.Open(cfg.DataDir, cfg.Logger),
+		log:      cfg.Logger,
+		counts:   misses.Open(filepath.Join(cfg.DataDir, misses.MissesFile), cfg.Logger),
+		refusals: misses.Open(filepath.Join(cfg.DataDir, misses.RefusalsFile), cfg.Logger),
 	}
 }
 
 // Misses returns the counter for requests that this node answers with 404.
 func (s *Service) Misses() *misses.Counter { return s.counts }
+
+// Refusals returns the counter for requests that this node refuses.
+func (s *Service) Refusals() *misses.Counter { return s.refusals }
 
 // RunMisses saves the counts every hour, and when ctx ends.
 func (s *Service) RunMisses(ctx context.Context) error {
@@ -69,7 +77,7 @@ func (s *Service) RunMisses(ctx context.Context) error {
 	}
 }
 
-// save writes the counts of the keys that are still missing to the disk.
+// save writes the counts of the keys that are still missing, and the refusals, to the disk.
 func (s *Service) save() {
 	now := time.Now()
 	var arrived []symid.Key
@@ -79,7 +87,8 @@ func (s *Service) save() {
 		}
 	}
 	s.counts.Remove(arrived)
-	if err := s.counts.Save(s.dir, now); err != nil {
+	err := errors.Join(s.counts.Save(filepath.Join(s.dir, misses.MissesFile), now), s.refusals.Save(filepath.Join(s.dir, misses.RefusalsFile), now))
+	if err != nil {
 		s.log.Warn("cannot save the miss counts", "err", err)
 	}
 }

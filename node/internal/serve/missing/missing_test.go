@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -167,5 +168,37 @@ func TestListMissing(t *testing.T) {
 		if _, err := s.IgnoreModules(t.Context(), api.IgnoreRequest{Add: []string{bad}}); !errors.Is(err, catalog.ErrInvalid) {
 			t.Errorf("ignore %q: error %v, want ErrInvalid", bad, err)
 		}
+	}
+}
+
+func TestRefusalsAreListed(t *testing.T) {
+	s := newShelf(t)
+	id, _ := symid.ParseBuildID(elf)
+	s.CommitGood("firmware", symid.BuildIDKey(id, symid.Debuginfo, "firmware"))
+	for path, why := range map[string]api.Refusal{
+		"buildid/" + elf + "/debuginfo":      api.RefusedEmbedded,
+		"buildid/" + elf + "/source/main.c":  api.RefusedSource,
+		"buildid/" + guid + "/source/libc.c": api.RefusedSource, // of a module that nobody has pushed
+		"a.pdb/" + guid + "1/a.pdb":          "future",
+	} {
+		l, err := symid.ParseLookup(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		symbol := s.Refusals().Refused(l, why)
+		s.Refusals().Add(&symbol, netip.IPv6Loopback(), time.Now())
+	}
+	list, err := s.ListMissing(t.Context(), api.MissingQuery{})
+	var got []string
+	for _, m := range list.Missing {
+		got = append(got, fmt.Sprintf("%s %t %s %s", m.Module, m.Own, m.Answer, m.Text))
+	}
+	slices.Sort(got)
+	want := []string{"a.pdb false refused refused: future", "firmware true refused refused: source files need a token", "firmware true refused refused: the file embeds source code"}
+	if err != nil || !slices.Equal(got, want) || list.Total != len(want) {
+		t.Errorf("missing = %q of %d, %v, want %q", got, list.Total, err, want)
+	}
+	if sent, _ := s.PeerMisses(t.Context()); len(sent.Misses) > 0 || len(sent.Refusals) != 4 {
+		t.Errorf("peers get %+v, want no refusal in the field that older nodes read", sent)
 	}
 }

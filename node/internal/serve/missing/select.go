@@ -74,7 +74,8 @@ func (s *selection) perDay() []api.MissesOfDay {
 
 // newSymbol describes the key that has a path.
 func newSymbol(m misses.Miss, path string) api.MissingSymbol {
-	return api.MissingSymbol{Module: m.Key.Name, Role: roleOf(m.Key), ID: strings.Split(path, "/")[1], Key: path, First: m.First, Last: m.Last}
+	return api.MissingSymbol{Module: m.Key.Name, Role: roleOf(m.Key), ID: strings.Split(path, "/")[1], Key: path, First: m.First, Last: m.Last,
+		Refusal: m.Refusal}
 }
 
 func roleOf(k symid.Key) api.KeyRole {

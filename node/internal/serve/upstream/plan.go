@@ -68,9 +68,21 @@ func (s *Service) hiddenFrom(scope catalog.Scope, k symid.Key) hidden {
 
 // NeedsToken reports whether an upstream that is hidden from anonymous requests may have the file for a key.
 func (s *Service) NeedsToken(k symid.Key) bool {
-	anyName := func(string) catalog.Privacy { return catalog.NamePublic } // the result must not reveal what was pushed
 	return slices.ContainsFunc(s.cfg.Catalog.Upstreams(), func(u catalog.Upstream) bool { return u.NeedsToken() && u.Skips(k, anyName) == "" })
 }
+
+// PresetsFor returns the names of the upstreams that are presets without a secret, and may have the file for a key.
+func (s *Service) PresetsFor(k symid.Key) (names []string) {
+	for _, u := range s.cfg.Catalog.Upstreams() {
+		if u.Secret == "" && u.Skips(k, anyName) == "" && u.IsPreset() {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// anyName is the privacy of names for a result that must not reveal what was pushed.
+func anyName(string) catalog.Privacy { return catalog.NamePublic }
 
 // ClosesSources reports whether a file may be from an internal upstream or from one with a secret, whose source code is not public.
 func (s *Service) ClosesSources(f *upstream.File) bool {

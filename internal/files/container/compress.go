@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"github.com/therootcompany/xz"
+	"github.com/ulikunitz/xz/lzma"
 
 	"symkeep/internal/symfile"
 )
@@ -40,12 +41,32 @@ func (w *walk) decompress(f symfile.Format, r io.Reader, use func(*bufio.Reader)
 		return w.fault("%s: %v", w.name, err)
 	}
 	defer closer()
+	return w.readDecoded(d, use)
+}
+
+// lzmaStart begins the format that xz has replaced. It has no magic, but all tools write these properties.
+const lzmaStart = "\x5d\x00\x00"
+
+// decompressLZMA is decompress for that format.
+func (w *walk) decompressLZMA(r io.Reader, use func(*bufio.Reader) error) error {
+	d, err := lzma.ReaderConfig{DictCap: xzWindow}.NewReader(bufio.NewReaderSize(r, 64<<10))
+	if _, isTooLarge := errors.AsType[*lzma.ErrDictSize](err); isTooLarge {
+		return &LimitError{"bytes in the lzma dictionary", xzWindow, xzWindow + 1}
+	}
+	if err != nil {
+		return w.fault("%s: %v", w.name, err)
+	}
+	return w.readDecoded(d, use)
+}
+
+// readDecoded calls use with the output of a decoder, and reads that to its end.
+func (w *walk) readDecoded(d io.Reader, use func(*bufio.Reader) error) error {
 	out := bufio.NewReaderSize(w.metered(d), 64<<10)
 	if err := use(out); err != nil {
 		return err
 	}
 	// The checksum stands at the end, behind what a tar reader looks at.
-	_, err = io.Copy(io.Discard, out)
+	_, err := io.Copy(io.Discard, out)
 	return w.fault("%s: %v", w.name, err)
 }
 

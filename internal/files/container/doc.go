@@ -10,7 +10,8 @@
 // 160 MiB, of which the window of zstd is 128; those of xz (64 MiB), bzip2 (4 MiB),
 // LZX (2 MiB) and deflate (32 KiB) are smaller. The directory of a zip is read up to
 // 32 MiB and takes a few times that, 256 MiB at worst. The names of hard links in an rpm
-// wait for the member that has the bytes, within Limits.Names. Only a 7z may take more: its
+// wait for the member that has the bytes, within Limits.Names. The header of an rpm in format 6 is read up to
+// 64 MiB, and takes a few times that. Only a 7z may take more: its
 // dictionaries have up to 260 MiB. The lists of 7z, asar and MSI have the limit of a zip directory.
 //
 // A Budget bounds what a walk may unpack, so that a small file cannot fill a disk

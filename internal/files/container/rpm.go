@@ -6,13 +6,12 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 
-	"symkeep/internal/errmsg"
-	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 )
 
-// Layout of an RPM package (rpm.org, "Package format", version 3 and 4): a lead,
+// Layout of an RPM package (rpm.org, "Package format", version 3, 4 and 6): a lead,
 // two header structures, of which the first is padded to 8 bytes, and a cpio
 // archive, compressed as a rule.
 const (
@@ -23,10 +22,12 @@ const (
 )
 
 func (w *walk) rpm() error {
-	off, err := w.rpmHeader(rpmLead)
-	if err == nil {
-		off, err = w.rpmHeader((off + 7) &^ 7)
+	signatureEnd, err := w.rpmHeader(rpmLead)
+	if err != nil {
+		return w.fault("%s: %v", w.name, err)
 	}
+	start := (signatureEnd + 7) &^ 7
+	off, err := w.rpmHeader(start)
 	if err != nil {
 		return w.fault("%s: %v", w.name, err)
 	}
@@ -37,19 +38,24 @@ func (w *walk) rpm() error {
 	if err != nil {
 		return w.fault("%s: %v", w.name, err)
 	}
+	files := sync.OnceValues(func() (*rpmFiles, error) { return w.readRPMFiles(start, off) })
+	payload := func(r *bufio.Reader) error { return w.cpio(r, files) }
 	r := w.section(off)
 	switch f {
 	case symfile.Gzip, symfile.XZ, symfile.Zstd, symfile.Bzip2:
-		return w.decompress(f, r, w.cpio)
+		return w.decompress(f, r, payload)
 	}
 	head := make([]byte, min(6, w.size-off))
 	if _, err := io.ReadFull(io.NewSectionReader(w.in, off, w.size-off), head); err != nil {
 		return w.fault("%s: %v", w.name, err)
 	}
-	if strings.HasPrefix(string(head), "0707") {
-		return w.cpio(bufio.NewReaderSize(r, 64<<10))
+	switch {
+	case strings.HasPrefix(string(head), "0707"):
+		return payload(bufio.NewReaderSize(r, 64<<10))
+	case strings.HasPrefix(string(head), lzmaStart):
+		return w.decompressLZMA(r, payload)
 	}
-	return unsupported("%s: rpm: payload at %#x starts with % x, expected a cpio archive compressed with gzip, xz, zstd or bzip2", w.name, off, head)
+	return unsupported("%s: rpm: payload at %#x starts with % x, expected a cpio archive compressed with gzip, xz, lzma, zstd or bzip2", w.name, off, head)
 }
 
 // rpmHeader returns the offset after the header structure at off.
@@ -72,14 +78,16 @@ const (
 	cpioTrailer = "TRAILER!!!"
 	cpioMaxName = 4096
 	cpioRegular = 0o100000
+	cpioSymlink = 0o120000
 	cpioType    = 0o170000
 )
 
-func (w *walk) cpio(r *bufio.Reader) error {
+// cpio visits the members of a payload. It calls files only if the payload is stripped.
+func (w *walk) cpio(r *bufio.Reader, files func() (*rpmFiles, error)) error {
 	w.links = true
 	var links []cpioHeader
 	for n := 0; ; n++ {
-		h, err := readCPIO(r)
+		h, err := readCPIO(r, files)
 		if err != nil {
 			return w.fault("%s: cpio member %d: %v", w.name, n, err)
 		}
@@ -123,15 +131,15 @@ type cpioHeader struct {
 	name               string
 }
 
-func readCPIO(r *bufio.Reader) (h cpioHeader, err error) {
+func readCPIO(r *bufio.Reader, files func() (*rpmFiles, error)) (h cpioHeader, err error) {
 	var b [cpioHead]byte
 	if _, err := io.ReadFull(r, b[:14]); err != nil {
 		return h, damaged("header: %v", err)
 	}
 	switch magic := string(b[:6]); magic {
 	case "070701", "070702":
-	case "07070X":
-		return h, errmsg.New(ErrUnsupported, remedy.Say("push the extracted files"), "the rpm contains a file larger than 4 GiB")
+	case cpioStripped:
+		return readStripped(r, b[6:14], files)
 	default:
 		return h, damaged("magic: found %q, expected 070701", magic)
 	}
@@ -157,6 +165,22 @@ func readCPIO(r *bufio.Reader) (h cpioHeader, err error) {
 	}
 	h.name = strings.TrimRight(string(name), "\x00")
 	return h, skip(r, -(cpioHead+n)&3)
+}
+
+// readStripped continues after the index of a stripped member.
+func readStripped(r *bufio.Reader, digits []byte, files func() (*rpmFiles, error)) (cpioHeader, error) {
+	index, ok := hex8(digits)
+	if !ok {
+		return cpioHeader{}, damaged("header: found %q, expected 8 hex digits", digits)
+	}
+	list, err := files()
+	if err != nil {
+		return cpioHeader{}, err
+	}
+	if err := skip(r, 2); err != nil { // padding
+		return cpioHeader{}, err
+	}
+	return list.member(index)
 }
 
 func hex8(b []byte) (v uint32, ok bool) {

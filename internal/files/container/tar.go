@@ -111,6 +111,8 @@ func (w *walk) debData(ext string, r io.Reader) error {
 	switch {
 	case ext == "":
 		return w.tar(bufio.NewReaderSize(r, 64<<10))
+	case ext == ".lzma":
+		return w.decompressLZMA(r, func(r *bufio.Reader) error { return w.tar(r) })
 	case !ok:
 		return unsupported("%s: deb: data.tar%s is not supported", w.name, path.Clean(ext))
 	}

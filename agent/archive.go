@@ -39,11 +39,8 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 	switch {
 	case errors.Is(err, validate.ErrNoSymbols), container.Faulty(err):
 		f.Archive = err
-	case durable.IsNoSpace(err):
-		return nil, errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a directory with more free space"),
-			"not enough disk space to extract the archive: %w", err)
 	case err != nil:
-		return nil, err
+		return nil, explainNoSpace(err)
 	}
 	outer := *f
 	files := make([]File, 0, len(found)) // not nil, or the archive stands for itself
@@ -73,6 +70,15 @@ func (s *scanner) expand(ctx context.Context, r io.ReaderAt, no int) ([]File, er
 		reportImages(found, s.report)
 	}
 	return files, nil
+}
+
+// explainNoSpace adds a remedy to an error if the temporary directory is full.
+func explainNoSpace(err error) error {
+	if !durable.IsNoSpace(err) {
+		return err
+	}
+	return errmsg.New(nil, remedy.Say("set TMPDIR (TEMP on Windows) to a directory with more free space"),
+		"not enough disk space to extract the archive: %w", err)
 }
 
 // A scanReader reports the reads of an archive as the progress of the scan.

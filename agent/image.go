@@ -45,7 +45,7 @@ func imageEvent(image string, files []extract.File) Event {
 		parts = append(parts, fmt.Sprintf("%s from %s of the distribution (%s)",
 			render.Count(known, "system file"), render.Count(len(packages), "package"), firstSorted(slices.Collect(maps.Keys(packages)))))
 	case len(guessed) > 0:
-		parts = append(parts, fmt.Sprintf("%s, guessed from the directory because the image has no package database (%s)",
+		parts = append(parts, fmt.Sprintf("%s, guessed by name because the image has no checksums (%s)",
 			render.Count(len(guessed), "system file"), firstSorted(guessed)))
 	default:
 		parts = append(parts, "no system files")

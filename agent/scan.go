@@ -63,7 +63,7 @@ type File struct {
 
 	outer  *File  // the archive on this machine that the file came in; nil if it came in none
 	inside string // path inside the innermost archive
-	from   string // the file of the user, if Local is an embedded PDB or a copy with a source index
+	from   string // the file of the user, if Local is an embedded PDB, a copy with a source index or the archive of an OCI layout
 
 	buildSystem bool // as in validate.File
 	singleFile  bool // a .NET bundle, which stays in the package beside its members
@@ -74,7 +74,7 @@ type File struct {
 // origin returns the file on this machine that f is, or that f was made from.
 func (f *File) origin() string {
 	if f.outer != nil {
-		return f.outer.Local
+		return f.outer.origin()
 	}
 	return cmp.Or(f.from, f.Local)
 }
@@ -144,6 +144,9 @@ func Scan(ctx context.Context, cfg Config, dir *extract.Dir, report Reporter) ([
 	if err := s.stat(); err != nil {
 		return nil, err
 	}
+	if err := s.packLayouts(ctx); err != nil {
+		return nil, err
+	}
 	for i, f := range cfg.Files {
 		s.files[i].Source = f.Source
 	}
@@ -202,6 +205,27 @@ func (s *scanner) stat() error {
 		}
 		s.files[i].Size, s.files[i].ModTime = fi.Size(), fi.ModTime()
 		s.total += fi.Size()
+	}
+	return nil
+}
+
+// packLayouts replaces each OCI layout directory by an archive.
+func (s *scanner) packLayouts(ctx context.Context) error {
+	for i, found := range s.found {
+		if !found.IsLayout {
+			continue
+		}
+		local, size, err := s.dir.KeepLayout(ctx, found.Local)
+		if err != nil {
+			return fmt.Errorf("%s: %w; nothing was uploaded", found.Local, explainNoSpace(err))
+		}
+		info, err := os.Stat(local)
+		if err != nil {
+			return err
+		}
+		f := &s.files[i]
+		s.total += size - f.Size
+		f.Local, f.from, f.Size, f.ModTime = local, found.Local, size, info.ModTime()
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func TestPushImage(t *testing.T) {
 	}
 	image, guessed := filepath.Join(dir, "app.tar.gz"), filepath.Join(dir, "scratch.tar")
 	write(t, image, containertest.Gzip(containertest.DockerArchive(base, app)))
-	write(t, guessed, containertest.OCIArchive([]containertest.Entry{{Name: lib + "libmaybe.so", Body: library("libmaybe")}}))
+	write(t, guessed, containertest.OCIArchive([]containertest.Entry{{Name: lib + "libz.so", Body: library("libz")}}))
 
 	server := newCluster(t, 1, nil).nodes[0].url()
 	do := func(code int, args ...string) string {
@@ -67,7 +67,7 @@ func TestPushImage(t *testing.T) {
 	wantText(do(3, "release", "check", "shop", "1"), "gap Linux x64: libshop.so No ")
 	do(0, "push", "--product", "shop", "--version", "2", "--require", "lines", image, filepath.Join(dir, "symbols", "libshop.so"))
 	wantText(do(0, "release", "check", "shop", "2", image), "shop 2 is complete")
-	wantText(do(0, "push", "--product", "other", "--version", "1", "--require", "lines", guessed), "guessed from the directory")
+	wantText(do(0, "push", "--product", "other", "--version", "1", "--require", "lines", guessed), "guessed by name")
 
 	var mu sync.Mutex
 	var asked []string

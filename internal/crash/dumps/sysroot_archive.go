@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
+	"symkeep/internal/files/container"
 	"symkeep/internal/files/extract"
 	"symkeep/internal/symid"
 	"symkeep/internal/validate"
@@ -22,19 +24,25 @@ func OpenSysroot(ctx context.Context, path string) (*Sysroot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info.IsDir() {
+	if info.IsDir() && !container.IsLayout(path) {
 		return &Sysroot{Dir: path}, nil
 	}
 	s := &Sysroot{extracted: extract.New("", nil), members: map[symid.IndexKey][]extract.File{}}
-	if err := s.readArchive(ctx, path, info.Size()); err != nil {
+	if err := s.readArchive(ctx, path, info); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
 // readArchive extracts the binaries of an archive. They are found by their IDs, so its symbolic links don't matter.
-func (s *Sysroot) readArchive(ctx context.Context, path string, size int64) error {
-	file, err := os.Open(path)
+func (s *Sysroot) readArchive(ctx context.Context, path string, info fs.FileInfo) (err error) {
+	local, size := path, info.Size()
+	if info.IsDir() {
+		if local, size, err = s.extracted.KeepLayout(ctx, path); err != nil {
+			return err
+		}
+	}
+	file, err := os.Open(local)
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,15 @@ func mayBeImage(r *bufio.Reader) bool {
 type image struct {
 	platform string              // such as linux-arm64; may be empty
 	layers   []*io.SectionReader // the lowest first
+	index    string              // the member that lists it, if that is an OCI index
+}
+
+// A partialImage is listed in an index, but the archive lacks its manifest or some of its layers.
+type partialImage struct {
+	index    string // the member that lists it
+	platform string
+	layers   []*io.SectionReader // that the archive has
+	err      error               // says what is missing
 }
 
 // An imageArchive gives random access to the members of a tar.
@@ -65,6 +74,8 @@ type imageArchive struct {
 
 	images    []image
 	manifests map[string]bool // that were read
+	configs   map[string]bool // of the images that the index lists, by member name
+	partial   []partialImage
 }
 
 // findImages returns the images in a tar, or nil if it is not an image archive.
@@ -75,7 +86,7 @@ func (w *walk) findImages() ([]image, error) {
 	}
 	switch {
 	case a.files[oci.ImageLayoutFile] != nil && a.files[oci.ImageIndexFile] != nil:
-		err = a.addManifest(oci.ImageIndexFile, "", 0)
+		err = a.addLayout()
 	case a.files[dockerManifest] != nil:
 		err = a.addDockerImages()
 	case a.files[oci.ImageLayoutFile] != nil:
@@ -89,6 +100,7 @@ func (w *walk) findImages() ([]image, error) {
 
 func (w *walk) indexTar() (*imageArchive, error) {
 	a := &imageArchive{name: w.name, files: map[string]*io.SectionReader{}, links: map[string]string{}, manifests: map[string]bool{}}
+	a.configs = map[string]bool{}
 	in := w.section(0)
 	t := tar.NewReader(in) // it seeks from header to header
 	for {
@@ -149,16 +161,29 @@ func (a *imageArchive) addDockerImages() error {
 		return err
 	}
 	for _, entry := range listed {
-		if err := a.add("", entry.Layers); err != nil {
+		if len(a.images) > maxImages {
+			break // the caller refuses it
+		}
+		if a.configs[memberPath(entry.Config)] || a.isInIndex(entry.Layers) {
+			continue
+		}
+		if _, err := a.add(image{}, entry.Layers); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// isInIndex reports whether index.json lists an image with these layers.
+func (a *imageArchive) isInIndex(layers []string) bool {
+	isLayer := func(layer *io.SectionReader, name string) bool { return layer == a.open(name) }
+	return slices.ContainsFunc(a.images, func(img image) bool { return img.index != "" && slices.EqualFunc(img.layers, layers, isLayer) })
+}
+
 // An ociManifest is an index, which lists manifests, or the manifest of an image, which lists layers.
 type ociManifest struct {
 	Manifests []oci.Descriptor `json:"manifests"`
+	Config    oci.Descriptor   `json:"config"`
 	Layers    []oci.Descriptor `json:"layers"`
 }
 
@@ -166,8 +191,46 @@ func blobName(d oci.Descriptor) string {
 	return path.Join(oci.ImageBlobsDir, strings.Replace(string(d.Digest), ":", "/", 1))
 }
 
-// addManifest adds the image that a manifest describes, or the images that an index lists.
-func (a *imageArchive) addManifest(name, platform string, depth int) error {
+// addLayout adds the images of index.json, and those that Docker lists only in manifest.json.
+func (a *imageArchive) addLayout() error {
+	if err := a.addManifest(oci.ImageIndexFile, image{}, 0); err != nil {
+		return err
+	}
+	if a.files[dockerManifest] != nil {
+		if err := a.addDockerImages(); err != nil {
+			return err
+		}
+	}
+	if len(a.images) > maxImages {
+		return nil // the caller refuses it
+	}
+	for _, p := range a.partial {
+		if !a.isUnsavedPlatform(p) {
+			return p.err
+		}
+	}
+	if len(a.images) == 0 {
+		return damaged("%s: it contains none of the images that %s lists", a.name, oci.ImageIndexFile)
+	}
+	return nil
+}
+
+// isUnsavedPlatform reports whether an image is one more platform of a complete image, and has no layers of its own. Docker lists all
+// platforms of an image, and saves those that it has pulled.
+func (a *imageArchive) isUnsavedPlatform(p partialImage) bool {
+	hasSibling := false
+	for _, complete := range a.images {
+		if complete.index == p.index && complete.platform == p.platform && p.index == oci.ImageIndexFile {
+			return false // that file lists different images
+		}
+		hasSibling = hasSibling || complete.index == p.index
+		p.layers = slices.DeleteFunc(p.layers, func(layer *io.SectionReader) bool { return slices.Contains(complete.layers, layer) })
+	}
+	return p.platform != "" && hasSibling && len(p.layers) == 0
+}
+
+// addManifest adds the image that a manifest describes, or the images that an index lists. listed has what the index says about it.
+func (a *imageArchive) addManifest(name string, listed image, depth int) error {
 	if depth > maxIndexDepth {
 		return &LimitError{"levels of image indexes", maxIndexDepth, int64(depth)}
 	}
@@ -175,20 +238,22 @@ func (a *imageArchive) addManifest(name, platform string, depth int) error {
 		return nil
 	}
 	a.manifests[name] = true
+	if a.open(name) == nil {
+		err := damaged("%s: the manifest %.100s is missing", a.name, name)
+		a.partial = append(a.partial, partialImage{listed.index, listed.platform, nil, err})
+		return nil
+	}
 	m, err := readJSON[ociManifest](a, name)
 	if err != nil {
 		return err
 	}
 	for _, d := range m.Manifests {
-		if a.open(blobName(d)) == nil { // Docker lists all platforms of an image, and saves those that it has pulled
+		if d.ArtifactType != "" && a.open(blobName(d)) == nil { // such as a signature
 			continue
 		}
-		if err := a.addManifest(blobName(d), platformName(d.Platform), depth+1); err != nil {
+		if err := a.addManifest(blobName(d), image{index: name, platform: platformName(d.Platform)}, depth+1); err != nil {
 			return err
 		}
-	}
-	if depth == 0 && len(a.images) == 0 {
-		return damaged("%s: it contains none of the images that %s lists", a.name, name)
 	}
 	var layers []string
 	for _, d := range m.Layers {
@@ -198,7 +263,12 @@ func (a *imageArchive) addManifest(name, platform string, depth int) error {
 			layers = append(layers, blobName(d))
 		}
 	}
-	return a.add(platform, layers)
+	if present, err := a.add(listed, layers); err != nil {
+		a.partial = append(a.partial, partialImage{listed.index, listed.platform, present, err})
+	} else if len(layers) > 0 {
+		a.configs[blobName(m.Config)] = true
+	}
+	return nil
 }
 
 var notInPlatform = lazyre.New(`[^\w.]+`)
@@ -222,23 +292,23 @@ func (a *imageArchive) addOnlyLayer() error {
 	if len(blobs) != 1 {
 		return damaged("%s: %s is missing, so the order of the image's layers is unknown", a.name, oci.ImageIndexFile)
 	}
-	return a.add("", blobs)
+	_, err := a.add(image{}, blobs)
+	return err
 }
 
-// add adds an image, unless it has no layers.
-func (a *imageArchive) add(platform string, layers []string) error {
-	found := image{platform: platform}
+// add adds an image, unless it has no layers. If some are missing, it returns the others and an error.
+func (a *imageArchive) add(found image, layers []string) (present []*io.SectionReader, err error) {
 	for _, name := range layers {
-		layer := a.open(name)
-		if layer == nil {
-			return damaged("%s: the layer %.100s is missing", a.name, name)
+		if layer := a.open(name); layer != nil {
+			found.layers = append(found.layers, layer)
+		} else if err == nil {
+			err = damaged("%s: the layer %.100s is missing", a.name, name)
 		}
-		found.layers = append(found.layers, layer)
 	}
-	if len(found.layers) > 0 {
+	if err == nil && len(found.layers) > 0 {
 		a.images = append(a.images, found)
 	}
-	return nil
+	return found.layers, err
 }
 
 // imageDirs returns the directory below which each image's files are visited. A single image needs none.

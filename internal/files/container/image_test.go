@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -135,6 +136,49 @@ func TestImageIndex(t *testing.T) {
 	}
 }
 
+// TestPartialArchives has the faults of `docker save`: an index that omits images, and platforms without layers.
+func TestPartialArchives(t *testing.T) {
+	var l containertest.OCILayout
+	base := layer{{Name: "base", Body: "0"}}
+	web := l.AddImage("amd64", base, layer{{Name: "web", Body: "1"}})
+	arm := l.AddImage("arm64", base, layer{{Name: "arm", Body: "2"}}, layer{{Name: "more", Body: "3"}})
+	worker := l.AddImage("amd64", layer{{Name: "worker", Body: "4"}})
+	const armLayer, moreLayer, workerLayer, workerManifest = 4, 5, 7, 8 // in l.Blobs
+	dockerList := entry{Name: "manifest.json", Body: fmt.Sprintf(`[{"Layers":[%q]}]`, l.Blobs[workerLayer].Name)}
+	without := func(missing ...int) *containertest.OCILayout {
+		var rest containertest.OCILayout
+		for i, blob := range l.Blobs {
+			if !slices.Contains(missing, i) {
+				rest.Blobs = append(rest.Blobs, blob)
+			}
+		}
+		return &rest
+	}
+	withList := containertest.OCILayout{Blobs: append(without().Blobs, dockerList)}
+	for name, tt := range map[string]struct {
+		archive string
+		want    []string // nil for a corrupt archive
+	}{
+		"only in manifest.json":      {withList.Archive(web), []string{"image-2/worker", "linux-amd64/base", "linux-amd64/web"}},
+		"in both lists":              {withList.Archive(worker), []string{"worker"}},
+		"empty index":                {withList.Archive(), []string{"worker"}},
+		"platform without layers":    {without(armLayer, moreLayer).Archive(web, arm), []string{"base", "web"}},
+		"platform lacks one layer":   {without(moreLayer).Archive(web, arm), nil},
+		"second image has no layers": {without(workerLayer).Archive(web, worker), nil},
+		"second image is missing":    {without(workerManifest).Archive(web, worker), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if tt.want == nil {
+				if _, err := walk("app.tar", []byte(tt.archive), container.DefaultLimits()); !errors.Is(err, container.ErrDamaged) {
+					t.Errorf("error = %v, want a corrupt archive", err)
+				}
+			} else if got := slices.Sorted(maps.Keys(imageFiles(t, tt.archive))); !slices.Equal(got, tt.want) {
+				t.Errorf("files = %v, want %v", got, tt.want)
+			}
+		})
+	}
+}
+
 func TestDockerArchiveWithTwoImages(t *testing.T) {
 	first, second := fmt.Sprintf("%064x/layer.tar", 1), fmt.Sprintf("%064x/layer.tar", 2)
 	archive := containertest.Tar(
@@ -168,7 +212,8 @@ func TestCorruptImages(t *testing.T) {
 	for want, archive := range map[string]string{
 		"unexpected EOF":        whole[:len(whole)-1500],
 		"is missing":            withoutLayer.Archive(image),
-		"none of the images":    withoutManifest.Archive(image),
+		"none of the images":    l.Archive(),
+		"the manifest":          withoutManifest.Archive(image),
 		"index.json is missing": containertest.Tar(append(l.Blobs, entry{Name: "oci-layout", Body: "{}"})...),
 		"index.json: invalid":   l.Archive("?"),
 	} {

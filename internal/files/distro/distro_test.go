@@ -3,6 +3,7 @@ package distro_test
 import (
 	"crypto/md5"
 	"crypto/sha1"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"os"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
 
 	"symkeep/internal/files/distro"
 )
@@ -38,9 +41,9 @@ func wantSystem(t *testing.T, db distro.Database, system, own []string) {
 		t.Fatal(err)
 	}
 	for _, name := range slices.Concat(system, own) {
-		got, err := files.PackageOf(strings.NewReader(name))
-		if want := slices.Contains(system, name); err != nil || (got == name) != want {
-			t.Errorf("package of %s = %q, %v; want a system file: %v", name, got, err, want)
+		got, err := files.OriginOf("opt/a", strings.NewReader(name))
+		if want := slices.Contains(system, name); err != nil || (got.Package == name) != want {
+			t.Errorf("origin of %s = %+v, %v; want a system file: %v", name, got, err, want)
 		}
 	}
 }
@@ -130,24 +133,80 @@ func TestCorruptDatabasesMarkNothing(t *testing.T) {
 	wantSystem(t, db, nil, []string{"apt"})
 }
 
-func TestMayBeSystemLibrary(t *testing.T) {
+func TestWolfi(t *testing.T) {
+	installed := apkEntry("ld-linux", "m:wolfi") + apkEntry("acme", "m:unknown") +
+		apkEntry("shop", "m:wolfi\no:shop") + apkEntry("shop-libs", "m:wolfi\no:shop") + apkEntry("fresh", "m:wolfi")
+	db := database(t, map[string]string{"usr/lib/apk/db/installed": installed, "etc/apk/world": "shop@local=1.0-r0\nfresh@edge\n"})
+	wantSystem(t, db, []string{"ld-linux", "fresh"}, []string{"acme", "shop", "shop-libs"})
+}
+
+// TestPrivateMaintainers has packages that no official one needs.
+func TestPrivateMaintainers(t *testing.T) {
+	const private, team = "m:Maintainer <someone@mail.example>\n", "m:Acme <build@acme.example>\n"
+	installed := apkEntry("brotli-libs", private+"o:brotli") + apkEntry("acme", team+"o:acme") + apkEntry("libcurl", team+"o:curl")
+	wantSystem(t, database(t, map[string]string{"lib/apk/db/installed": installed}), []string{"brotli-libs"}, []string{"acme", "libcurl"})
+
+	files := map[string]string{}
+	for name, fields := range map[string]string{
+		"libc-ares2": "Source: c-ares\nVersion: 1.18.1-3", "librare": "Source: rare (1-1)\nVersion: 1-1+b2",
+		"libzip4": "Source: libzip\nVersion: 1.7-1acme1", "poco": "Version: 1.0", "libacme": "Version: 1.0-1",
+	} {
+		files["var/lib/dpkg/status"] += fmt.Sprintf("Package: %s\nMaintainer: <%[1]s@mail.example>\n%s\n\n", name, fields)
+		files["var/lib/dpkg/info/"+name+".md5sums"] = md5sums(name)
+	}
+	wantSystem(t, database(t, files), []string{"libc-ares2", "librare"}, []string{"libzip4", "poco", "libacme"})
+}
+
+var chiselManifest = fmt.Sprintf(`{"jsonwall":"1.0","schema":"1.0","count":4}
+{"kind":"package","name":"acme","version":"1","sha256":"%x","arch":"amd64"}
+{"kind":"path","path":"/usr/lib/","mode":"0755","slices":["libc6_libs"]}
+{"kind":"path","path":"/usr/lib/libc.so.6","mode":"0755","slices":["libc6_libs"],"sha256":"%x","size":5}
+`, sha256.Sum256([]byte("acme")), sha256.Sum256([]byte("libc6")))
+
+func compressed(text string) string { return string(zstd.EncodeTo(nil, []byte(text))) }
+
+func TestChisel(t *testing.T) {
+	wantSystem(t, database(t, map[string]string{"var/lib/chisel/manifest.wall": compressed(chiselManifest)}), []string{"libc6"}, []string{"acme"})
+}
+
+func TestGuesses(t *testing.T) {
+	isGuessed := func(files map[string]string, path, content string) bool {
+		system, err := distro.Read(database(t, files), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		origin, _ := system.OriginOf(path, strings.NewReader(content))
+		return origin.Guessed
+	}
 	for path, want := range map[string]bool{
 		"usr/lib/x86_64-linux-gnu/libc.so.6": true, "lib/arm-linux-gnueabihf/libz.so.1.3": true, "lib64/ld-linux-x86-64.so.2": true,
-		"usr/lib/libacme.so": false, "usr/lib64/libacme.so.1": false, "usr/local/lib/libacme.so": false,
-		"usr/lib/x86_64-linux-gnu/acme/plugin.so": false, "opt/acme/lib/x86_64-linux-gnu/libacme.so": false, "usr/bin/acme": false,
+		"usr/lib/libstdc++.so.6.0.32": true, "lib/libc-2.31.so": true, "usr/lib/gconv/UTF-16.so": true, "usr/lib64/libpcre2-8.so.0": true,
+		"usr/lib/x86_64-linux-gnu/libacme.so": false, "usr/lib/libc-acme.so": false, "usr/local/lib/libz.so": false, "usr/bin/acme": false,
+		"usr/lib/acme/libz.so": false, "opt/acme/lib/libz.so": false, "usr/lib/ossl-modules/acme.so": false,
 	} {
-		if got := distro.MayBeSystemLibrary(path); got != want {
-			t.Errorf("MayBeSystemLibrary(%q) = %v, want %v", path, got, want)
+		if got := isGuessed(nil, path, ""); got != want {
+			t.Errorf("%s is guessed: %v, want %v", path, got, want)
 		}
+	}
+	const libz = "usr/lib/libz.so.1"
+	files := map[string]string{"var/lib/dpkg/status": dpkgStatus, "var/lib/dpkg/info/acme-lib.md5sums": md5sums("acme-lib")}
+	if !isGuessed(files, libz, "z") || isGuessed(files, libz, "acme-lib") {
+		t.Error("without checksums of the system, want a guess for a library unless the team's package has it")
+	}
+	files["var/lib/dpkg/info/zlib1g.md5sums"] = md5sums("zlib1g")
+	if isGuessed(files, libz, "z") {
+		t.Error("a library that was replaced is guessed to be a system file")
 	}
 }
 
 func FuzzTextDatabases(f *testing.F) {
 	f.Add(dpkgStatus, md5sums("apt"))
 	f.Add(apkEntry("musl", "m:<a@alpinelinux.org>\nD:musl"), "musl")
+	f.Add(chiselManifest, "")
 	f.Fuzz(func(t *testing.T, packages, other string) {
 		db := database(t, map[string]string{
 			"var/lib/dpkg/status": packages, "lib/apk/db/installed": packages, "var/lib/dpkg/info/apt.md5sums": other, "etc/apk/world": other,
+			"var/lib/chisel/manifest.wall": compressed(packages),
 		})
 		if _, err := distro.Read(db, false); err != nil {
 			t.Errorf("Read = %v, want corrupt parts left out", err)

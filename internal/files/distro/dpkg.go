@@ -11,8 +11,8 @@ import (
 	"symkeep/internal/sys/lazyre"
 )
 
-// A package is official if its maintainer has an address at Debian or Ubuntu. It is local if its revision has a word that they don't
-// use, as `dch --local` adds to a rebuilt package.
+// A package is official if its maintainer has an address at Debian or Ubuntu, or if Debian's archive has rebuilt it (a binNMU). It is
+// local if its revision has a word that they don't use, as `dch --local` adds to a rebuilt package.
 //
 // Sources: deb-control(5), deb-md5sums(5), deb-version(7), and PACKAGE_METADATA.md of GoogleContainerTools/distroless.
 
@@ -27,6 +27,7 @@ const (
 
 var (
 	dpkgDomains      = []string{"debian.org", "debian.net", "ubuntu.com"}
+	archiveRebuild   = lazyre.New(`\+b\d+$`)
 	officialRevision = lazyre.New(`^(?:[^a-zA-Z]|[a-z](?:\d|$)|deb\d+u|bpo|nmu|exp|cross|ubuntu|build|esm|fips|fakesync|really|dfsg|ds)*$`)
 )
 
@@ -56,9 +57,10 @@ func (f *Files) addDpkg(db Database) error {
 			sums[p] = []string{path, dpkgInfo + p.name, dpkgInfo + p.name + ":" + r.get("Architecture")}
 		}
 	}
-	for _, p := range ofDistribution(all) {
+	system := ofDistribution(all)
+	for _, p := range all {
 		for _, stem := range sums[p] {
-			if err := f.addDpkgSums(db, p.name, stem+dpkgSums); err != nil {
+			if err := f.addDpkgSums(db, system[p], stem+dpkgSums); err != nil {
 				return err
 			}
 		}
@@ -80,6 +82,7 @@ func (f *Files) addDpkgSums(db Database, name, path string) error {
 func dpkgPackage(r record) *pkg {
 	maintainer := r.get("Maintainer")
 	p := &pkg{name: r.get("Package"), official: strings.Contains(maintainer, sysvinitTeam) || isAddressAt(maintainer, dpkgDomains...)}
+	p.maintainer = maintainer
 	p.provides = []string{p.name} // any package may claim a virtual name
 
 	version := r.get("Version")
@@ -88,6 +91,8 @@ func dpkgPackage(r record) *pkg {
 
 	source, sourceVersion, _ := strings.Cut(r.get("Source"), " ")
 	p.source = cmp.Or(source, p.name) + " " + cmp.Or(strings.Trim(sourceVersion, "()"), version)
+	p.wellKnown = isKnownProject(cmp.Or(source, p.name)) && revision != version // Debian gives third-party software a revision
+	p.official = p.official || sourceVersion != "" && archiveRebuild().MatchString(version)
 
 	for relation := range strings.SplitSeq(r.get("Pre-Depends")+","+r.get("Depends"), ",") {
 		for alternative := range strings.SplitSeq(relation, "|") {

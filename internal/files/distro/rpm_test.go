@@ -48,7 +48,7 @@ func TestRPM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := files.PackageOf(strings.NewReader("glibc")); got != "" {
+	if got, _ := files.OriginOf("opt/a", strings.NewReader("glibc")); got.Package != "" {
 		t.Errorf("a server has read the rpm database, and found %q", got)
 	}
 }

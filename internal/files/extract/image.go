@@ -1,6 +1,8 @@
 package extract
 
 import (
+	"context"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -16,6 +18,14 @@ import (
 
 // ReadRPMDatabases lets Expand recognize the system files of images that use rpm. Only clients may call it; see distro.Read.
 func (d *Dir) ReadRPMDatabases() { d.readsRPM.Store(true) }
+
+// KeepLayout stores an OCI layout directory as an archive, and returns the path and size of that.
+func (d *Dir) KeepLayout(ctx context.Context, dir string) (path string, size int64, err error) {
+	r, w := io.Pipe()
+	defer r.Close() // ends the writer
+	go func() { w.CloseWithError(container.WriteLayout(ctx, w, dir)) }()
+	return d.Keep(r)
+}
 
 // takeFromImage records that m belongs to a container image, and keeps it if it is part of the package database. It reports whether
 // the expansion is done with m. path is as in File.
@@ -34,8 +44,7 @@ func (e *expansion) takeFromImage(m container.Member, path string) (done bool, e
 // markSystemFiles moves the distribution's files of each image into catalog.SystemDir or catalog.GuessedSystemDir.
 func (e *expansion) markSystemFiles() error {
 	for _, root := range slices.Sorted(maps.Keys(e.images)) {
-		db := e.images[root]
-		system, err := distro.Read(db, e.d.readsRPM.Load())
+		system, err := distro.Read(e.images[root], e.d.readsRPM.Load())
 		if err != nil {
 			return err
 		}
@@ -46,14 +55,16 @@ func (e *expansion) markSystemFiles() error {
 				continue
 			}
 			f.Image = strings.TrimSuffix(root, "/")
-			if f.SystemPackage, err = packageOf(system, f.Local); err != nil {
+			origin, err := originOf(system, inImage, f.Local)
+			if err != nil {
 				return err
 			}
+			f.SystemPackage = origin.Package
 			switch {
 			case f.SystemPackage != "":
 				f.Path = root + catalog.SystemDir + "/" + inImage
 				f.Ignored = f.Archive != nil // such as a corrupt archive among the tests of Python
-			case len(db) == 0 && distro.MayBeSystemLibrary(inImage):
+			case origin.Guessed:
 				f.Path = root + catalog.GuessedSystemDir + "/" + inImage
 			}
 		}
@@ -61,11 +72,11 @@ func (e *expansion) markSystemFiles() error {
 	return nil
 }
 
-func packageOf(system *distro.Files, local string) (string, error) {
+func originOf(system *distro.Files, inImage, local string) (distro.Origin, error) {
 	file, err := os.Open(local)
 	if err != nil {
-		return "", err
+		return distro.Origin{}, err
 	}
 	defer file.Close()
-	return system.PackageOf(file)
+	return system.OriginOf(inImage, file)
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -28,6 +29,7 @@ type File struct {
 	Local    string // as the system opens it
 	Path     string // inside the package, see name
 	Explicit bool   // the argument is the file itself
+	IsLayout bool   // it is an OCI layout directory, which stands for its blobs
 
 	rel  string // relative to the PATH argument, slash-separated
 	arg  string // the PATH argument
@@ -169,6 +171,10 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		w.folders[real] = true
 	}
 	root := absolute(arg)
+	if w.takesAsLayout(local, rel, entries) {
+		w.addLayout(local, real, rel, arg)
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return container.BelongsToLayout(e.Name()) })
+	}
 	for _, e := range entries {
 		f := File{Local: filepath.Join(local, e.Name()), rel: joinRel(rel, container.UTF8Name(e.Name())), arg: arg, root: root}
 		entryReal := filepath.Join(real, e.Name())
@@ -206,6 +212,22 @@ func (w *walker) dir(local, real, rel, arg string) error {
 		}
 	}
 	return nil
+}
+
+// takesAsLayout reports whether a directory counts as one container image. The callers of Readable open each file, so it never does there.
+func (w *walker) takesAsLayout(local, rel string, entries []fs.DirEntry) bool {
+	isWanted := w.failed == nil && (w.only == nil || w.only.match(rel+"/"))
+	hasParts := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return container.BelongsToLayout(e.Name()) })
+	return isWanted && hasParts && container.IsLayout(local)
+}
+
+// addLayout adds a layout directory under the name that an archive in its place would have.
+func (w *walker) addLayout(local, real, rel, arg string) {
+	f := File{Local: local, rel: rel, arg: arg, root: absolute(arg), IsLayout: true}
+	if rel == "" {
+		f.rel, f.root, f.Explicit = container.UTF8Name(filepath.Base(f.root)), absolute(filepath.Dir(f.root)), true
+	}
+	w.add(f, real)
 }
 
 // Unreadable says what to do about a file or folder that cannot be read.

@@ -34,10 +34,10 @@ func command(env ops.Env, t timing) *cobra.Command {
 		Long: "Migrate an existing symbol store into the cluster. Debuggers can request the imported files by\n" +
 			"the same paths as before, and DIR is not modified.\n\n" +
 			"Each transaction of each SymStore in DIR becomes a package with the original product, version and\n" +
-			"comment, plus symstore-id and symstore-date labels. Debs and rpms get the name and version of\n" +
-			"their source package. All other files, such as .build-id or Breakpad directories, are grouped into\n" +
-			"packages of up to 2,000 files. Packages exported with `symkeep fetch` keep their product, version,\n" +
-			"labels, sources, pin and CI job.\n\n" +
+			"comment, plus symstore-id and symstore-date labels. Debs, rpms, ipk files, and Arch and Alpine\n" +
+			"packages get the name and version of their source package. All other files, such as .build-id or\n" +
+			"Breakpad directories, are grouped into packages of up to 2,000 files. Packages exported with\n" +
+			"`symkeep fetch` keep their product, version, labels, sources, pin and CI job.\n\n" +
 			"It is safe to interrupt the import and run it again. Files that were already imported are\n" +
 			"skipped, even if you have since deleted them from the cluster. Importing an export again restores\n" +
 			"files that the cluster has lost, for example to a disk failure.\n\n" +

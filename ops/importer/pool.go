@@ -21,8 +21,8 @@ import (
 	"symkeep/internal/validate"
 )
 
-// A pool is a directory of debs or rpms. The files that one source package has built for one architecture form a series. Debs that
-// arrive later, such as the debug package, become the next package of that series.
+// A pool is a directory of debs or rpms, or of other packages that are treated like them. The files that one source package has built for
+// one architecture form a series. Debs that arrive later, such as the debug package, become the next package of that series.
 
 // A poolFile is a deb or an rpm.
 type poolFile struct {
@@ -164,6 +164,10 @@ func (s *share) poolBatch(ctx context.Context, p pool.Package) (*batch, error) {
 // skipsWhole reports, without unpacking a deb or an rpm, that a package has all its members or had them until it was deleted.
 func (s *share) skipsWhole(b *batch, f poolFile) bool {
 	r := b.ledger.archives[f.Fingerprint]
+	if r == nil && s.wasPurgedAsLoose(f) {
+		s.out.deleted()
+		return true
+	}
 	if r == nil || !r.isAccepted() || r.state == catalog.StateStuck {
 		return false
 	}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"symkeep/agent"
+	"symkeep/internal/catalog"
 	"symkeep/internal/files/pool/pooltest"
 	"symkeep/internal/testenv/memnet"
 	"symkeep/internal/testenv/tooltest"
@@ -133,6 +135,30 @@ func TestPoolAfterFlatImport(t *testing.T) {
 		wantVersions(t, c, "after the upgrade", "flat import 1", "till 3 1")
 		mustRun(t, c, s.root, "--regroup")
 		wantVersions(t, c, "after --regroup", "flat import 1", "till 1 1", "till 3 1")
+	})
+}
+
+// TestPoolAfterLooseImport leaves the ipk files that the previous release has imported without versions in their package, and says so.
+func TestPoolAfterLooseImport(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		c, s := newCluster(t), newStore(t)
+		s.write("ipk/arm/1.ipk", debOf(t, "till", "1", "arm", 1))
+		cfg := agent.DefaultConfig()
+		cfg.Product, cfg.Version = "ipk", "import"
+		cfg.Labels = map[string]string{catalog.LabelFolder: filepath.Join(s.root, "ipk"), catalog.LabelStore: "."}
+		cfg.Files = []agent.GivenFile{{Path: "arm/1.ipk", Local: filepath.Join(s.root, "ipk/arm/1.ipk")}}
+		if _, err := agent.Push(t.Context(), cfg, []agent.Server{c.Client}, silent{}); err != nil {
+			t.Fatal(err)
+		}
+		s.write("ipk/arm/2.ipk", debOf(t, "till", "2", "arm", 2))
+		for _, dir := range []string{filepath.Join(s.root, "ipk"), s.root} {
+			if got := mustRun(t, c, dir); !strings.Contains(got.text, "--regroup") {
+				t.Errorf("import says %s, want a note on the earlier import", got.text)
+			}
+			wantVersions(t, c, "after the upgrade", "ipk import 1", "till 2 1")
+		}
+		mustRun(t, c, s.root, "--regroup")
+		wantVersions(t, c, "after --regroup", "ipk import 1", "till 1 1", "till 2 1")
 	})
 }
 

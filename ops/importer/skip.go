@@ -99,13 +99,36 @@ func (im *importer) ungroupedHolder(b *batch, f *file) *record {
 
 // flatHolder returns a flat package that has a file: by its key if the store was imported by itself, or by its path from the root.
 func (im *importer) flatHolder(b *batch, f *file) *record {
-	ofRoot := func(r *record) bool { return r.isFlat() && im.isOwn(topStore, r) }
-	if b.isPool() { // the path has no ID, so only the content tells
-		return im.loose.find(f, f.fromRoot, nobody, ofRoot)
+	if b.isPool() {
+		return im.looseMemberHolder(f)
 	}
+	ofRoot := func(r *record) bool { return r.isFlat() && im.isOwn(topStore, r) }
 	ofStore := func(r *record) bool { return r.isFlat() && im.isOwn(b.store, r) }
 	asMember := f.fromRoot + "/" + path.Base(f.path) // a cabinet was opened like any other archive
 	return cmp.Or(im.loose.find(f, f.path, ofStore, nobody), im.loose.find(f, f.fromRoot, ofRoot, nobody), im.loose.find(f, asMember, ofRoot, nobody))
+}
+
+// looseMemberHolder returns a package of loose files that has a member of a pool file, from a release that didn't know its format. That
+// import may have started in any directory above the file. The path has no ID, so only the content tells.
+func (im *importer) looseMemberHolder(f *file) *record {
+	for dir, rest := topStore, f.fromRoot; rest != ""; {
+		ofDir := func(r *record) bool { return r.folder != "" && im.isOwn(dir, r) }
+		if r := im.loose.find(f, rest, nobody, ofDir); r != nil {
+			return r
+		}
+		first, below, _ := strings.Cut(rest, "/")
+		dir, rest = path.Join(dir, first), below
+	}
+	return nil
+}
+
+// wasPurgedAsLoose reports whether a pool file was probably in a package of loose files, of which only the comment and date are left.
+func (im *importer) wasPurgedAsLoose(f poolFile) bool {
+	if ext := path.Ext(f.FileName); ext == ".deb" || ext == ".rpm" { // never loose in packages that have a store
+		return false
+	}
+	had := func(r *record) bool { return r.folder != "" && im.isOwn(topStore, r) && probablyHad(r, f.file) }
+	return im.loose.findForgotten(had) != nil
 }
 
 func everybody(*record) bool { return true }

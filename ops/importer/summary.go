@@ -91,9 +91,9 @@ func (f findings) notes(t totals) (notes []string) {
 	add(t.Absent+t.AbsentLists > 0, "the newest incomplete transaction is from %s; if no cleanup explains that, check that the whole store is mounted", f.newestAbsent)
 	add(t.Ungrouped > 0, "an earlier import stored %s without the right product and version; to add packages that have them, import again with --regroup",
 		render.Count(t.Ungrouped, "file"))
-	add(f.pool, "the versions of debs and rpms are not pinned; pin your releases with `symkeep package pin PRODUCT VERSION`, "+
+	add(f.pool, "the versions from a package pool are not pinned; pin your releases with `symkeep package pin PRODUCT VERSION`, "+
 		"and expire only nightlies, with a retention rule such as %q", nightlyRule)
-	add(f.undated, "some debs or rpms record no build date, so last= in a retention rule keeps all of them; use days= instead")
+	add(f.undated, "some files in the pool record no build date, so last= in a retention rule keeps all of them; use days= instead")
 	return notes
 }
 

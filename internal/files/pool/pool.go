@@ -1,5 +1,5 @@
-// Package pool recognizes the files in a repository of debs or rpms, and reads which build a package comes from. Package container
-// reads their contents. The functions are safe for concurrent use.
+// Package pool recognizes the files in a repository of debs, rpms, ipks, or Arch or Alpine packages, and reads which build a package
+// comes from. Package container reads their contents. The functions are safe for concurrent use.
 package pool
 
 import (
@@ -25,19 +25,21 @@ type Kind int
 // Kinds of files.
 const (
 	Other   Kind = iota
-	Binary       // a deb or an rpm that can be installed
+	Binary       // a package that can be installed
 	Source       // a part of a source package, whose binaries are test data and not the result of a build
 	Partial      // the temporary file of a copy or a download
 )
 
+const binaryExtension = `\.([du]?deb|rpm|ipk|apk|pkg\.tar(\.(gz|bz2|xz|zst|lz4))?)`
+
 var (
-	binaryName = lazyre.New(`(?i)\.([du]?deb|rpm)$`)
+	binaryName = lazyre.New(`(?i)` + binaryExtension + `$`)
 	sourceName = lazyre.New(`(?i)(\.(no)?src\.rpm|_.*\.(dsc|diff\.gz|(orig(-[^.]+)?|debian)\.tar\.\w+))$`)
 	// partialName matches the names that rsync, browsers, WinSCP and scripts use until a file is complete.
-	partialName = lazyre.New(`(?i)(^\..+\.([du]?deb|rpm)\.\w+|\.([du]?deb|rpm)\.(part|partial|filepart|crdownload|tmp))$`)
+	partialName = lazyre.New(`(?i)(^\..+` + binaryExtension + `\.\w+|` + binaryExtension + `\.(part|partial|filepart|crdownload|tmp))$`)
 )
 
-// KindOf classifies a local file by its name.
+// KindOf classifies a local file by its name. Only the extension .apk needs a look at the content, because Android uses it too.
 func KindOf(local string) Kind {
 	name := filepath.Base(local)
 	switch {
@@ -47,10 +49,24 @@ func KindOf(local string) Kind {
 		return Partial
 	case sourceName().MatchString(name), isNativeSource(local):
 		return Source
+	case strings.EqualFold(filepath.Ext(name), ".apk") && !isAlpine(local):
+		return Other
 	case binaryName().MatchString(name):
 		return Binary
 	}
 	return Other
+}
+
+func isAlpine(local string) bool {
+	if info, err := os.Stat(local); err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+		return false
+	}
+	f, err := os.Open(local)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return hasMagic(f, "\x1f\x8b") || hasMagic(f, adbMagic)
 }
 
 // isNativeSource reports whether a file is the archive of a native Debian package, which has the name of its .dsc file.
@@ -63,7 +79,7 @@ func isNativeSource(local string) bool {
 	return err == nil
 }
 
-// A Package describes a deb or an rpm.
+// A Package describes a file of the kind Binary.
 type Package struct {
 	Source  string    // the name of its source package
 	Version string    // of the source package; for an rpm, VERSION-RELEASE
@@ -89,10 +105,17 @@ func Read(ctx context.Context, local string) (Package, error) {
 	}
 	src, sum := container.Source{ReaderAt: f, Size: fi.Size(), Name: fi.Name()}, sha256.New()
 	var p Package
-	if strings.EqualFold(filepath.Ext(local), ".rpm") {
-		p, err = readRPM(src, sum)
-	} else {
+	switch strings.ToLower(filepath.Ext(local)) {
+	case ".deb", ".ddeb", ".udeb":
 		p, err = readDeb(ctx, src, sum)
+	case ".rpm":
+		p, err = readRPM(src, sum)
+	case ".ipk":
+		p, err = readIpk(ctx, src, sum)
+	case ".apk":
+		p, err = readAlpine(ctx, src, sum)
+	default:
+		p, err = readArch(ctx, src, sum)
 	}
 	switch err = cmp.Or(err, p.check()); {
 	case ctx.Err() != nil || container.Faulty(err) || errors.As(err, new(*fs.PathError)):
@@ -122,7 +145,7 @@ func (p Package) check() error {
 
 // realDate returns a date in UTC, or zero for those of reproducible builds without a real date: 1970, 1980 and 2000.
 func realDate(date time.Time) time.Time {
-	if date.UTC().Year() <= 2000 {
+	if year := date.UTC().Year(); year <= 2000 || year > 9999 {
 		return time.Time{}
 	}
 	return date.UTC()

@@ -57,9 +57,9 @@ func TestUploaderCommands(t *testing.T) {
 			j.sentryPlugins(server, "sentry-cli", "upload-proguard"+map[string]string{"2": " --app-id app --version 1"}[version])
 		})
 	}
-	t.Run("sentry", func(t *testing.T) {
+	t.Run("sentry-cli 4", func(t *testing.T) {
 		j := newJob(t)
-		j.sentry("sentry", need(t, "node"), needNPM(t, "sentry/dist/bin.cjs"))
+		j.sentry("sentry", need(t, "node"), needNPM(t, "@sentry/cli/dist/bin.cjs"))
 		j.sentryPlugins(server, "sentry", "proguard upload")
 	})
 }

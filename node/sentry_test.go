@@ -152,6 +152,7 @@ func TestSentry(t *testing.T) {
 			{"tokens", testSentryTokens},
 			{"abandoned", testSentryAbandoned},
 			{"sources alone", testSentrySourcesAlone},
+			{"split run", testSentrySplitRun},
 			{"skipped", testSentrySkipped},
 		})
 	})
@@ -299,6 +300,33 @@ func testSentrySourcesAlone(t *testing.T, nodes []*testNode) {
 	p := u.wantPackages(catalog.StateGood, catalog.StateGood)[0]
 	if _, found, err := nodes[0].fsm.SourceIn(p.ID, "/src/a.cs"); !found {
 		t.Errorf("SourceIn = false, %v, want the source file", err)
+	}
+	wantNoChunks(t, nodes)
+}
+
+// testSentrySplitRun sends a debug file and its sources in two lists, as version 4 of the client does with more than 1,000 files.
+func testSentrySplitRun(t *testing.T, nodes []*testNode) {
+	const debugID = "cd000000-0000-0000-0000-000000000000-7"
+	pdb := symfiletest.PortablePDB{GUID: symid.GUID{0xcd}, Stamp: 7, Methods: 1, Sum: "sum"}
+	first := &sentryUpload{t: t, nodes: nodes, product: "split", debugID: debugID, files: []content{{"split.pdb", pdb.Bytes()}}}
+	for i := range 250 {
+		first.files = append(first.files, content{fmt.Sprint(i, ".txt"), fmt.Append(nil, "mapping ", i)})
+	}
+	bundle := content{"split.src.zip", bundletest.Sources(map[string]string{"/src/a.cs": "class A {}"})}
+	last := &sentryUpload{t: t, nodes: nodes, product: "split", debugID: debugID, files: []content{bundle}}
+	first.send("not_found")
+	last.assemble("not_found")
+	if _, body := first.postList(); !bytes.Contains(body, []byte("not_found")) {
+		t.Errorf("assemble = %.200s, want another round while the sources are missing", body)
+	}
+	last.send("not_found")
+	last.assemble("ok")
+	time.Sleep(6 * time.Second) // the nodes keep the chunks that the other list needs
+	first.assemble("ok")
+	for _, p := range first.wantPackages(catalog.StateGood, catalog.StateGood) {
+		if p.Files != 2 {
+			t.Errorf("package %s has %d files, want the PDB and its source file", p.ID, p.Files)
+		}
 	}
 	wantNoChunks(t, nodes)
 }

@@ -5,7 +5,7 @@
 #   minidump   Breakpad's dump_syms and minidump_stackwalk, in minidump/bin/linux-x64
 #   breakpad   its crash dumps and symbols, in breakpad/src/processor/testdata
 #   sentry     sentry-cli, in @sentry/cli-linux-x64/bin
-#   uploaders  sentry-cli 2 in sentry-cli-2/bin, and its successor in sentry/dist
+#   uploaders  sentry-cli 2 in sentry-cli-2/bin, and version 4 in @sentry/cli/dist
 #   asar       the archiver of Electron, in @electron/asar/bin
 #   axe        axe-core, which checks how accessible a page is
 #   azurite    Azurite, the emulator of Azure Blob Storage
@@ -25,7 +25,7 @@ versions() {
 	minidump) echo "minidump@0.26.0" ;; # 0.27 does not run on Debian 12, and lacks the files for macOS
 	breakpad) echo "breakpad@11.2.0" ;;
 	sentry) echo "@sentry/cli-linux-x64@3.8.3" ;;
-	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 sentry@0.50.0" ;;
+	uploaders) echo "sentry-cli-2@npm:@sentry/cli-linux-x64@2.58.6 @sentry/cli@4.8.0" ;;
 	asar) echo "@electron/asar@4.3.4" ;;
 	axe) echo "axe-core@4.14.2" ;;
 	azurite) echo "azurite@3.38.0" ;;

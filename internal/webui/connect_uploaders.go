@@ -39,7 +39,7 @@ func (s server) sentryToken() string {
 
 func (s server) sentry() guide {
 	return guide{ID: "sentry-upload", Program: "sentry",
-		Where: "Use this command if your build runs sentry, the successor to sentry-cli.",
+		Where: "Use this command with version 4 of Sentry's CLI, which is installed as both sentry and sentry-cli.",
 		Settings: []string{
 			s.sentryToken() + " SENTRY_URL=" + s.pushURL() +
 				" SENTRY_CUSTOM_HEADERS=X-Symkeep-Version:1.0 sentry debug-files upload --org any --project app --include-sources build/",
@@ -49,7 +49,7 @@ func (s server) sentry() guide {
 
 func (s server) sentryCLI() guide {
 	return guide{ID: "sentry-cli", Program: "sentry-cli",
-		Where: "Run this command in your build. It waits for the verdict even without --wait.",
+		Where: "Use this command with versions 2 and 3. It waits for the verdict even without --wait.",
 		Settings: []string{
 			s.sentryToken() + " sentry-cli --url " + s.pushURL() +
 				" --header X-Symkeep-Version:1.0 debug-files upload --org any --project app --include-sources build/",

@@ -27,6 +27,8 @@ type Draft interface {
 	// AddStored adds the files with a debug id from the good packages of a product. It reports whether one of them has line
 	// information. The caller has to check that the token in ctx is valid for the product.
 	AddStored(ctx context.Context, product string, id symid.DebugID) (hasLines bool, err error)
+	// MissingDwzFiles returns the build IDs of the dwz files that the added files refer to, and that the draft does not have.
+	MissingDwzFiles() []symid.BuildID
 }
 
 // A Description says what the package of a Draft is.

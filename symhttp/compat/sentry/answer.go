@@ -2,6 +2,7 @@ package sentry
 
 import (
 	"fmt"
+	"slices"
 
 	"symkeep/internal/api/upload"
 	"symkeep/symhttp/compat"
@@ -38,6 +39,14 @@ func (a *assembly) missing(chunks upload.Chunks) answer {
 		}
 		out[f.Sum] = st
 	}
+	return out
+}
+
+// again returns an answer that makes the client post its lists once more. Only a missing chunk does that, so it asks for one file.
+func (a *assembly) again(chunks upload.Chunks) answer {
+	out := a.missing(chunks)
+	f := slices.MinFunc(a.files, func(f, g file) int { return len(f.Chunks) - len(g.Chunks) })
+	out[f.Sum] = fileState{State: "not_found", Missing: f.Chunks}
 	return out
 }
 

@@ -26,8 +26,13 @@ func (h handler) assemble(rq *symhttp.Request) (answer, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.open && a.id != "" && a.maySplit {
+		if _, err := h.storeOnce(rq.Context(), a, a.listName(), a.body); err != nil {
+			return nil, err
+		}
+	}
 	// The nodes also learn the chunks of a committed package, so that they remove those that have arrived late.
-	chunks, err := h.chunks.FindChunks(rq.Context(), a.id, a.files.chunks())
+	chunks, err := h.chunks.FindChunks(rq.Context(), a.id, slices.Concat(a.files, a.companions()).chunks())
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +56,10 @@ type assembly struct {
 	id      catalog.PackageID    // empty if the package is not opened yet
 	open    bool                 // the package is not committed
 	skipped map[upload.SHA1]bool // files that this request has left out
+
+	body     []byte // files, as the client sent them
+	maySplit bool   // the client splits a run into several lists
+	related  []relatedList
 }
 
 // begin reads a request, and finds or opens its package.
@@ -68,6 +77,7 @@ func (h handler) begin(rq *symhttp.Request) (*assembly, error) {
 		return nil, err
 	}
 	a := &assembly{files: files, about: upload.Description{Client: "sentry-cli", Product: product}, skipped: map[upload.SHA1]bool{}}
+	a.body, a.maySplit = body, !isBeforeVersion4(string(rq.UserAgent()))
 	return a, h.findPackage(rq, a)
 }
 
@@ -101,12 +111,19 @@ func (h handler) findPackage(rq *symhttp.Request, a *assembly) error {
 	switch {
 	case err == nil && (undecided(p) || p.State.Decided()):
 		a.id, a.open = p.ID, p.State == catalog.StateOpen
-		return nil
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return err
-	case a.files.mayBeUseless(): // commit opens the package when it has seen the content, so that a useless upload leaves none
+	default:
 		a.open = true
+	}
+	if !a.open {
 		return nil
+	}
+	if a.related, err = h.relatedLists(rq.Context(), a); err != nil || a.id != "" {
+		return err
+	}
+	if a.files.mayBeUseless() && len(a.companions()) == 0 {
+		return nil // commit opens the package when it has seen the content, so that a useless upload leaves none
 	}
 	a.about.HasBinaries = true
 	opened, err := h.node.OpenUpload(ctx, a.about)
@@ -129,7 +146,15 @@ func (h handler) commit(rq *symhttp.Request, a *assembly, chunks upload.Chunks) 
 		return a.missing(chunks), nil
 	}
 	ctx := rq.Context()
-	id, err := h.node.Submit(ctx, func(d upload.Draft) (upload.Description, error) { return a.about, a.fill(ctx, d, chunks) })
+	if waits, err := h.awaitsCompanions(ctx, a, chunks); err != nil {
+		return nil, err
+	} else if waits {
+		return a.again(chunks), nil
+	}
+	if err := h.keepForRelated(ctx, a); err != nil {
+		return nil, err
+	}
+	id, err := h.node.Submit(ctx, func(d upload.Draft) (upload.Description, error) { return a.about, h.fill(ctx, a, d, chunks) })
 	if errors.Is(err, upload.ErrNoFiles) {
 		return a.accepted(), nil
 	}

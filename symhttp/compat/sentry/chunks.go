@@ -33,10 +33,15 @@ type options struct {
 // originOfChunks returns the beginning of the URL for chunks. sentry-cli 2 and 3 accept a relative URL, which is right behind every proxy.
 // The program sentry needs an absolute one.
 func originOfChunks(agent, address string) string {
-	if strings.HasPrefix(agent, "sentry-cli/2.") || strings.HasPrefix(agent, "sentry-cli/3.") {
+	if isBeforeVersion4(agent) {
 		return ""
 	}
 	return address
+}
+
+// isBeforeVersion4 reports whether a user agent is the older client, which is written in Rust. Version 4 is the program sentry.
+func isBeforeVersion4(agent string) bool {
+	return strings.HasPrefix(agent, "sentry-cli/2.") || strings.HasPrefix(agent, "sentry-cli/3.")
 }
 
 // showOptions answers with a URL whose path begins with the same four elements as the path of "assemble", so deploy/haproxy sends all

@@ -23,11 +23,11 @@ var onlyForSentry = []string{`{"`, "<?xml", "BCSymbolMap Version"}
 // sniffBytes is how much of a file decides whether it is skipped.
 const sniffBytes = 64 << 10
 
-// fill adds the files of the upload to a draft, and the source files in its bundles.
-func (a *assembly) fill(ctx context.Context, d upload.Draft, chunks upload.Chunks) error {
+// fill adds the files of the list and their companions to a draft, and the source files in its bundles.
+func (h handler) fill(ctx context.Context, a *assembly, d upload.Draft, chunks upload.Chunks) error {
 	sources := bundles{draft: d, paths: map[string]bool{}}
 	added := map[string]bool{} // debug ids
-	for _, f := range a.files {
+	for _, f := range slices.Concat(a.files, a.companions().arrived(chunks)) {
 		err := readFile(ctx, f, chunks, func(head []byte, r io.Reader) error {
 			switch {
 			case bytes.HasPrefix(head, []byte(sourcebundle.Magic)):
@@ -44,6 +44,9 @@ func (a *assembly) fill(ctx context.Context, d upload.Draft, chunks upload.Chunk
 		if err != nil {
 			return err
 		}
+	}
+	if err := h.addDwzFiles(ctx, a, d); err != nil {
+		return err
 	}
 	if err := sources.addSources(ctx); err != nil {
 		return err

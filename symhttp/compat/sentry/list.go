@@ -24,6 +24,7 @@ type file struct {
 	Sum     upload.SHA1 `json:"-"`
 	Name    string      `json:"name"`
 	DebugID string      `json:"debug_id"`
+	CodeID  string      `json:"code_id"`
 	Chunks  chunkList   `json:"chunks"`
 }
 
@@ -94,6 +95,15 @@ func (l list) key(product, version string) string {
 func (l list) mayBeUseless() bool {
 	extensions := []string{".txt", ".json", ".map", ".zip", ".plist", ".bcsymbolmap", ".il2cpp"}
 	return !slices.ContainsFunc(l, func(f file) bool { return !slices.Contains(extensions, path.Ext(f.Name)) })
+}
+
+func (f file) hasArrived(chunks upload.Chunks) bool {
+	return !slices.ContainsFunc(f.Chunks, func(sum upload.SHA1) bool { return !chunks.Has(sum) })
+}
+
+// arrived returns the files whose chunks have all arrived.
+func (l list) arrived(chunks upload.Chunks) list {
+	return slices.DeleteFunc(slices.Clone(l), func(f file) bool { return !f.hasArrived(chunks) })
 }
 
 // chunks returns the chunks of all files.

@@ -6,8 +6,8 @@
 //  3. posts these chunks,
 //  4. and posts the list again.
 //
-// The requests have no id of the upload, so the list identifies the package. The project is the product, and the organization is
-// ignored. Package node/internal/push/chunks stores the chunks.
+// The requests have no id of the upload, so the list identifies the package; see related.go for runs with several lists. The project
+// is the product, and the organization is ignored. Package node/internal/push/chunks stores the chunks.
 package sentry
 
 import (
@@ -26,6 +26,12 @@ import (
 	"symkeep/symhttp/openapi"
 )
 
+// A Node takes uploads, and lists their packages.
+type Node interface {
+	compat.Node
+	ListPackages(ctx context.Context, q api.PackagesQuery) (api.PackagesPage, error)
+}
+
 // A ChunkStore has the chunks of unfinished uploads, separately for each token.
 type ChunkStore interface {
 	// PutChunk stores a chunk on this node, unless r fails.
@@ -36,7 +42,7 @@ type ChunkStore interface {
 }
 
 // Routes returns the routes for sentry-cli.
-func Routes(node compat.Node, chunks ChunkStore) symhttp.Group {
+func Routes(node Node, chunks ChunkStore) symhttp.Group {
 	h := handler{node, chunks}
 	org, project := openapi.InPath[string]("organization", "any name"), openapi.InPath[string]("project", "product name")
 	return symhttp.Group{Prefix: "/api/0/", Secret: gate.HeaderSecret, Failed: failed, Routes: []symhttp.Route{
@@ -55,7 +61,7 @@ func Routes(node compat.Node, chunks ChunkStore) symhttp.Group {
 }
 
 type handler struct {
-	node   compat.Node
+	node   Node
 	chunks ChunkStore
 }
 

@@ -124,6 +124,25 @@ func (d *draft) AddSource(source string, r io.Reader) error {
 	return d.add(f)
 }
 
+// MissingDwzFiles implements upload.Draft.
+func (d *draft) MissingDwzFiles() (missing []symid.BuildID) {
+	known := map[symid.IndexKey]bool{}
+	for _, f := range d.files {
+		for _, k := range f.Identity.Keys {
+			known[k.Key.Index()] = true
+		}
+	}
+	isKnown := func(key symid.IndexKey) bool { return known[key] }
+	for _, f := range d.files {
+		for _, ref := range f.Identity.Refs {
+			if ref.Kind == validate.RefAltLink && !slices.ContainsFunc(ref.Keys, isKnown) {
+				missing = append(missing, ref.Build)
+			}
+		}
+	}
+	return missing
+}
+
 // receiveFile writes a file of 1 to limit bytes to the disk.
 func (d *draft) receiveFile(path string, r io.Reader, limit int64) (f extract.File, err error) {
 	hash := sha256.New()

@@ -27,7 +27,7 @@ func TestScanLayout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	blob, moved := filepath.Join(layout, l.Blobs[0].Name), filepath.Join(t.TempDir(), "layer")
+	blob, moved := filepath.Join(layout, l.Blobs[0].Name), filepath.Join(root, "a-layer.tar.gz")
 	os.Rename(blob, moved)
 	if os.Symlink(moved, blob) != nil { // Windows may not allow it
 		os.Rename(moved, blob)

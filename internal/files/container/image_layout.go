@@ -37,7 +37,7 @@ func BelongsToLayout(name string) bool {
 
 // WriteLayout writes a layout directory as an OCI archive. It follows symbolic links, because Bazel links the blobs.
 func WriteLayout(ctx context.Context, w io.Writer, dir string) error {
-	names, err := layoutFiles(dir)
+	names, err := LayoutFiles(dir)
 	if err != nil {
 		return err
 	}
@@ -53,8 +53,8 @@ func WriteLayout(ctx context.Context, w io.Writer, dir string) error {
 	return archive.Close()
 }
 
-// layoutFiles returns the slash-separated paths of the files that a layout may have.
-func layoutFiles(dir string) ([]string, error) {
+// LayoutFiles returns the slash-separated paths of the files that a layout may have.
+func LayoutFiles(dir string) ([]string, error) {
 	names := slices.Clone(layoutLists)
 	for _, algorithm := range []string{"sha256", "sha384", "sha512"} {
 		entries, err := os.ReadDir(filepath.Join(dir, oci.ImageBlobsDir, algorithm))

@@ -78,6 +78,7 @@ func Files(paths []string, exclude *Exclusion, skipped func(path, why string)) (
 			return nil, err
 		}
 	}
+	w.dropLinkedBlobs()
 	return w.files, name(w.files)
 }
 
@@ -228,6 +229,24 @@ func (w *walker) addLayout(local, real, rel, arg string) {
 		f.rel, f.root, f.Explicit = container.UTF8Name(filepath.Base(f.root)), absolute(filepath.Dir(f.root)), true
 	}
 	w.add(f, real)
+}
+
+// dropLinkedBlobs removes the files to which the blobs of a layout link. As separate archives, layers would bring back deleted files.
+func (w *walker) dropLinkedBlobs() {
+	isBlob := map[string]bool{} // by Local
+	for _, f := range w.files {
+		if !f.IsLayout {
+			continue
+		}
+		names, _ := container.LayoutFiles(f.Local) // reading the layout reports the error
+		for _, name := range names {
+			real, _ := localpath.Real(filepath.Join(f.Local, name))
+			if i, found := w.byReal[real]; found && !w.files[i].Explicit {
+				isBlob[w.files[i].Local] = true
+			}
+		}
+	}
+	w.files = slices.DeleteFunc(w.files, func(f File) bool { return isBlob[f.Local] })
 }
 
 // Unreadable says what to do about a file or folder that cannot be read.

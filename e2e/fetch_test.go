@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -42,22 +43,25 @@ func TestFetchForDebuggers(t *testing.T) {
 	fetch := func(code int, input, out string) string {
 		return mustRun(t, code, "", "fetch", input, "-o", filepath.Join(dir, out), "--server", n.url()).stdout
 	}
-	ofCore := fetch(1, core, "my symbols") // the server lacks the debug file of libc
+	ofCore := fetch(0, core, "my symbols") // the debug file of libc doesn't count
 	ofFolder, ofApple := fetch(0, filepath.Join(dir, "installed"), "of folder"), fetch(0, apple, "of apple")
 	n.stop()
+	script := func(output, tool string) string {
+		return regexp.MustCompile(`'(/[^']*\.` + tool + `)'`).FindStringSubmatch(output)[1]
+	}
 
 	for _, tt := range []struct {
 		name string
 		args []string
 		want []string
 	}{
-		{"gdb, core", append(settings(ofCore, "gdb, before", "-iex"), "-c", core, "-ex", "bt full"),
+		{"gdb, core", []string{"-ix", script(ofCore, "gdb"), "-c", core, "-ex", "bt full"},
 			[]string{"at crash.c:1", "inner = 7", "hidden = 42", "outer = {alpha = 7"}},
 		{"gdb, program", append(settings(ofFolder, "gdb, before", "-iex"), "-ex", "set env LD_LIBRARY_PATH "+filepath.Join(dir, "installed"),
 			"-ex", "run", "-ex", "bt full", filepath.Join(dir, "installed", "app")), []string{"inner = 7", "hidden = 42", "outer = {alpha = 7"}},
-		{"lldb, core", append(settings(ofCore, "lldb, before", "-O"), "-c", core, "-o", "bt", "-o", "frame select 1", "-o", "frame variable"),
+		{"lldb, core", []string{"-S", script(ofCore, "lldb"), "-c", core, "-o", "bt", "-o", "frame select 1", "-o", "frame variable"},
 			[]string{"`crash", "hidden = 42", "main at app.c:1"}},
-		{"lldb, dSYM", append(settings(ofApple, "lldb, after", "-o"), "-o", "image lookup -n main", apple), []string{"demo`main at "}},
+		{"lldb, dSYM", []string{"-o", regexp.MustCompile(`target symbols add "[^"]*"`).FindString(ofApple), "-o", "image lookup -n main", apple}, []string{"demo`main at "}},
 	} {
 		args := []string{"DEBUGINFOD_URLS=", gdb, "-nx", "-batch"}
 		if strings.HasPrefix(tt.name, "lldb") {

@@ -47,7 +47,7 @@ func TestExportKeepsPinsAndJobs(t *testing.T) {
 	GITLAB_CI=true CI_JOB_URL=https://ci.example/1 CI_JOB_NAME=build-$version symkeep push --product shop --version $version $label lib.so
 done
 symkeep package pin --product shop --version manual --reason 'shipped to a customer' --yes
-`+move, "will not restore:", "left behind: accepted gaps", "done: 4 packages")
+`+move, "will not restore", "left behind: accepted gaps", "done: 4 packages")
 	w.sh(t, setup+"symkeep package pin --product shop --version late --reason afterwards --yes\n"+move, "done: 0 packages")
 
 	c, err := api.NewClient(other)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -13,7 +14,7 @@ func arguments(argv []string) []string {
 	args := []string{} // cobra replaces nil with os.Args
 	for i, arg := range argv {
 		switch {
-		case i > 0 && arg == "/?":
+		case i > 0 && arg == "/?" && !slices.Contains(args, "--"):
 			args = append(args, "--help")
 		case i > 0:
 			args = append(args, arg)

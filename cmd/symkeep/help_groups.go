@@ -10,7 +10,7 @@ type group struct {
 var commandGroups = map[string][]group{
 	"symkeep": {
 		{"Build", "push check release findings package import symstore"},
-		{"Debug", "symbolicate find missing fetch"},
+		{"Debug", "debug symbolicate find missing fetch"},
 		{"Operate", "node service status settings cluster token upstream notify retention usage bucket backup fsck"},
 		{"Authentication", "login whoami logout"},
 	},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,8 +36,9 @@ func exitSoonAfterInterrupt(cmd *cobra.Command) {
 }
 
 // stopsSlowly reports whether Ctrl-C is the regular way to end a command that then has work to do: a node hands over its duties, and
-// `import --follow` checks the store once more.
+// `import --follow` checks the store once more. For `debug`, Ctrl-C usually only interrupts the debugger.
 func stopsSlowly(cmd *cobra.Command) bool {
 	follows, _ := cmd.Flags().GetBool("follow") // false without the flag
-	return follows || cmd.CommandPath() == cmd.Root().Name()+" node"
+	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	return follows || name == "node" || name == "debug"
 }

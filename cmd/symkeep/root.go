@@ -84,7 +84,7 @@ func newRootCommand(out streams, lookup func(string) (string, bool)) *cobra.Comm
 	root.AddCommand(ops.Commands(env)...)
 	root.AddCommand(service.Command(env, runServiceNode), release.Command(env))
 	root.AddCommand(cluster.Command(env), find.Command(env), fetch.Command(env), backup.Command(env), importer.Command(env), dropin.Command(env, push.CILabels(lookup)))
-	root.AddCommand(symbolicate.Command(env), upstream.Command(env), fetch.DSYMCommand(env))
+	root.AddCommand(symbolicate.Command(env), upstream.Command(env), fetch.DSYMCommand(env), fetch.DebugCommand(env, lookup))
 	root.AddCommand(shortcut(cluster.Command(env), "status"))
 	addDataDirFlags(root)
 	return root

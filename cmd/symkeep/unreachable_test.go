@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"symkeep/internal/symfile/symfiletest"
+	"symkeep/internal/symid"
 	"symkeep/node/nodetest/clustertest"
 	"symkeep/ops"
 	"symkeep/raftfsm"
@@ -44,6 +46,7 @@ var requiredArguments = map[string]string{
 	"cluster undrain":         "n2",
 	"cluster url set":         "https://symbols.example.org",
 	"cluster wait":            "--timeout 1s",
+	"debug":                   "DIR/crash.dmp",
 	"dsym-for-uuid":           "3249D99D-0C40-4931-8610-F4E4FB0B6936",
 	"fetch":                   "app.pdb/3249D99D0C4049318610F4E4FB0B69361/app.pdb -o DIR/out",
 	"find":                    "app.pdb/3249D99D0C4049318610F4E4FB0B69361/app.pdb",
@@ -84,6 +87,7 @@ func runWithoutServer(t *testing.T, line, server string) (status int, output str
 	dir := t.TempDir()
 	for path, content := range map[string]string{
 		"store/a.pdb/3249D99D0C4049318610F4E4FB0B69361/a.sym": "MODULE windows x86_64 3249D99D0C4049318610F4E4FB0B69361 a.pdb\nFILE 0 a.c\nFUNC 10 4 0 f\n10 4 1 0\n",
+		"crash.dmp":     string(symfiletest.Minidump{Modules: []symfiletest.MinidumpModule{{Name: "a.dll", Code: symid.CodeID{Timestamp: 1, ImageSize: 0x3000}}}}.Bytes()),
 		"stack.txt":     "a.dll+0x10\n",
 		"settings.yaml": "replicas: 2\n",
 	} {

@@ -1,11 +1,13 @@
 // Package fetch holds the command `symkeep fetch`. It downloads the symbols of dumps and programs into a folder that debuggers can
-// use without a network, or the packages of a release. The files dsym_*.go build `symkeep dsym-for-uuid` on the same downloads.
+// use without a network, or the packages of a release. The files dsym_*.go build `symkeep dsym-for-uuid` on the same downloads,
+// and the files debug_*.go and relay*.go build `symkeep debug`.
 //
 // For modules, the command uses the routes for debuggers, so it also gets the files of upstreams. It fetches several at once, and
 // the files of one module in order, because each file may name the next one. folder.go describes the folder.
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -29,8 +31,8 @@ func Command(env ops.Env) *cobra.Command {
 		Use:   "fetch [FILE|FOLDER|KEY|ID|-]... -o DIR",
 		Short: "download symbols for offline debugging, or export a release",
 		Long: "Download the symbols needed for a crash dump, profile or binary into a directory, so that you can\n" +
-			"debug offline. Files from upstream servers are included. The command then prints the settings and\n" +
-			"command lines for the relevant debuggers and profilers.\n\n" +
+			"debug offline. Files from upstream servers are included. The command then prints a command line for\n" +
+			"each relevant debugger and profiler. To open a dump right away, use `symkeep debug` instead.\n\n" +
 			"You can pass crash dumps, crash reports, logs, keys, IDs, lists of build IDs, and profiles from\n" +
 			"perf, pprof, gperftools and jemalloc. Inputs can be compressed, inside archives, or read from\n" +
 			"standard input (-). Quoted patterns such as 'bin/**/*.dll' also work.\n\n" +
@@ -42,8 +44,8 @@ func Command(env ops.Env) *cobra.Command {
 			"version needs. It requires API access. Use `symkeep import DIR` to load the result into a cluster.\n\n" +
 			"Running the command again skips existing files and resumes interrupted downloads. One directory\n" +
 			"can hold symbols for many builds.\n\n" +
-			"The exit status is 0 if everything was downloaded, 4 if a retry may help, and 1 if a file is not\n" +
-			"on the server or an input is unreadable.",
+			"The exit status is 0 if all of your own files were downloaded, 4 if a retry may help, and 1 if one\n" +
+			"of them is not on the server or an input is unreadable. Missing system libraries don't count.",
 		Example: "  symkeep fetch crash.dmp -o symbols\n" +
 			"  symkeep fetch core.1234.zst --sources -o symbols\n" +
 			"  symkeep fetch perf.data -o symbols\n" +
@@ -135,10 +137,16 @@ func (o *options) fetch(ctx context.Context, in *input, clients []*api.Client) e
 	stop := render.ShowProgress(o.env.Stderr, p.text)
 	err = f.fetchAll(ctx, in)
 	if err == nil && o.sources {
+		err = f.scanAllSources(in.modules)
+	}
+	if err == nil && o.sources {
 		err = f.fetchAllSources(ctx, in)
 	}
+	if err == nil {
+		f.classify(ctx, incomplete(in.modules))
+	}
 	stop()
-	if err != nil {
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
 	return result{in, dir, p, o.sources, f.source.unavailable()}.print(ops.Printer{Env: o.env, JSON: o.json})
@@ -148,7 +156,7 @@ func (o *options) fetch(ctx context.Context, in *input, clients []*api.Client) e
 // for example because the disk is full. Each module records what it lacks.
 func (f *fetcher) fetchAll(ctx context.Context, in *input) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(lanes)
+	g.SetLimit(f.lanes)
 	for _, m := range in.modules {
 		g.Go(func() error {
 			defer f.progress.done.Add(1)

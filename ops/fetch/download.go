@@ -73,14 +73,32 @@ func (d *transfer) prepareRequest(err error) http.Header {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusRequestedRangeNotSatisfiable {
 		d.size = 0
 	}
+	return downloadHeader(d.size, d.checksum)
+}
+
+// downloadHeader returns the request headers for a download that already has some bytes. checksum is that of a portable PDB, or empty.
+func downloadHeader(have int64, checksum string) http.Header {
 	h := http.Header{"Accept-Encoding": {"gzip"}} // nodes store files in this form, but cannot send ranges of it
-	if d.size > 0 {
-		h = http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-", d.size-1)}} // overlap by one byte in case the file is already complete
+	if have > 0 {
+		h = http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-", have-1)}} // overlap by one byte in case the file is already complete
 	}
-	if d.checksum != "" {
-		h.Set("SymbolChecksum", d.checksum)
+	if checksum != "" {
+		h.Set("SymbolChecksum", checksum)
 	}
 	return h
+}
+
+// openBody returns the decompressed body of a response to downloadHeader, and the offset in the file at which it begins.
+func openBody(resp *http.Response, body io.Reader, have int64) (_ io.Reader, from int64, err error) {
+	if resp.StatusCode == http.StatusPartialContent {
+		from = max(0, have-1)
+	}
+	if resp.Header.Get("Content-Encoding") == "gzip" {
+		if body, err = gzip.NewReader(body); err != nil {
+			return nil, 0, api.BrokenDownload(err)
+		}
+	}
+	return api.Download{Body: body}, from, nil
 }
 
 // recordProgress updates the high-water mark of the download and reports whether it grew. The mark may be reset once, so that
@@ -99,18 +117,11 @@ func (d *transfer) recordProgress() bool {
 // known digest can verify it later. The error wraps catalog.ErrUnavailable if a retry may help.
 func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
 	want := cmp.Or(d.digest, catalog.DigestOfETag(resp.Header.Get("ETag")))
-	var from int64
-	if resp.StatusCode == http.StatusPartialContent {
-		from = max(0, d.size-1)
+	body, from, err := openBody(resp, body, d.size)
+	if err != nil {
+		return err
 	}
-	if resp.Header.Get("Content-Encoding") == "gzip" {
-		z, err := gzip.NewReader(body)
-		if err != nil {
-			return api.BrokenDownload(err)
-		}
-		body = z
-	}
-	err := d.fill(from, api.Download{Body: body})
+	err = d.fill(from, body)
 	canResume := err != nil && !want.IsZero()
 	if err == nil {
 		err = d.verify(resp, want)
@@ -124,10 +135,11 @@ func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
 	return err
 }
 
+var errNotSymbols = errmsg.Errorf(catalog.ErrUnavailable, "the response is not a symbol file and may have come from a proxy")
+
 // verify checks a finished download against the expected digest or, if there is none, checks its file type. This rejects content
 // such as a proxy's login page, which later runs would never replace.
 func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
-	errNotSymbols := errmsg.Errorf(catalog.ErrUnavailable, "the response is not a symbol file and may have come from a proxy")
 	switch {
 	case !want.IsZero():
 		got, err := digestOf(io.NewSectionReader(d.File, 0, d.size))

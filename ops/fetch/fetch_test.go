@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ func TestWindowsDump(t *testing.T) {
 		app, late := newWindowsModule("My App#100%", 1), newWindowsModule("late", 2)
 		dump := w.dump("crash.dmp", app, late)
 		w.serve(app)
-		w.run(dump, ops.ExitFailure, "late.dll  image, debug information  not on the server", ".sympath srv*"+w.dir, "1 of 2 modules complete; downloaded 2 files")
+		w.run(dump, ops.ExitFailure, "late.dll  image, debug information  not on the server", "srv*"+w.dir, "1 of 2 modules complete; downloaded 2 files")
 		want := map[string][]byte{app.imageKey: app.image, app.pdbKey: app.pdb, "by-name/*/My App#100%.dll": app.image, "by-name/*/My App#100%.pdb": app.pdb}
 		w.wantStored(want)
 
@@ -131,7 +132,7 @@ func TestLocalImages(t *testing.T) {
 		core := w.write("core", symfiletest.Core(symfiletest.Mapping{Addr: 0x10000, Data: image, Path: w.write("tiny.so", other)}))
 		w.run(core, ops.ExitFailure, "tiny.so  image")
 		w.write("tiny.so", image)
-		w.run(core, ops.ExitOK, "set sysroot "+filepath.Join(w.dir, byNameDir))
+		w.run(core, ops.ExitOK, "gdb -ix "+filepath.Join(w.dir, scriptDir))
 		w.wantStored(map[string][]byte{byID(id, ""): image, byID(id, ".debug"): debug, "by-name/*/tiny.so": image})
 	})
 }
@@ -176,10 +177,10 @@ func TestDumpsOfSeveralBuilds(t *testing.T) {
 		w.dump("2.dmp", second, shared)
 		w.dir = filepath.Join(w.home, "symbols")
 		w.run(w.home, ops.ExitOK, "3 of 3 modules complete; downloaded 6 files")
-		out := w.run(w.home, ops.ExitOK, "3 of 3 modules complete; downloaded 0 files", `exec-search-paths "MODULES"`)
+		out := w.run(w.home, ops.ExitOK, "3 of 3 modules complete; downloaded 0 files")
 		for dump, m := range map[string]windowsModule{"1.dmp": first, "2.dmp": second} {
-			_, rest, _ := strings.Cut(out, dump)
-			dir, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
+			hash := regexp.MustCompile(`(\w+)\.lldb.* -c .*` + dump).FindStringSubmatch(out)[1]
+			dir := filepath.Join(w.dir, byNameDir, hash)
 			if got, err := os.ReadFile(filepath.Join(dir, "app.dll")); !slices.Equal(got, m.image) {
 				w.t.Errorf("the folder of %s has another app.dll: %v", dump, err)
 			}
@@ -264,4 +265,19 @@ func TestAbandonedFilesAreRemoved(t *testing.T) {
 	if left, _ := filepath.Glob(f.path(partialDir + "/*")); !slices.Equal(left, []string{active}) {
 		t.Errorf("partial files = %q, want only %q", left, active)
 	}
+}
+
+func TestOnlyOwnModulesDecideStatus(t *testing.T) {
+	simulate(t, func(w *world) {
+		app, system := newWindowsModule("app", 1), newWindowsModule("gdi32", 2)
+		system.Name = `C:\Windows\System32\gdi32.dll`
+		dump := w.dump("crash.dmp", app, system)
+		w.run(dump, ops.ExitFailure, "0 of 1 module complete")
+		w.serve(app)
+		if out := w.run(dump, ops.ExitOK, "no symbols for the system's gdi32.dll", "Command for windbg"); strings.Contains(out, "before it opens") {
+			w.t.Errorf("the output has settings as well as commands:\n%s", out)
+		}
+		w.servers = []string{"http://127.0.0.1:81"} // which might have said that it is the team's own
+		w.run(dump, ops.ExitUnavailable)
+	})
 }

@@ -19,12 +19,15 @@ type fetcher struct {
 	progress *progress
 	sysroot  *dumps.Sysroot // nil without --sysroot
 
+	lanes       int           // modules that are fetched at once
+	sourceSlots chan struct{} // one for each source file that is being downloaded
+
 	mu        sync.Mutex
 	downloads map[symid.Key]*sharedDownload // each runs once, because modules share files
 }
 
 func newFetcher(dir *folder, from *source, p *progress) *fetcher {
-	return &fetcher{folder: dir, source: from, progress: p, downloads: map[symid.Key]*sharedDownload{}}
+	return &fetcher{folder: dir, source: from, progress: p, lanes: lanes, sourceSlots: make(chan struct{}, sourceLanes), downloads: map[symid.Key]*sharedDownload{}}
 }
 
 // A request names a file.

@@ -94,7 +94,7 @@ func TestSources(t *testing.T) {
 			{http.StatusNotFound, ops.ExitFailure, "", "no source files were downloaded"},
 			{http.StatusUnauthorized, ops.ExitFailure, "", "a token with access to source files is required"},
 			{http.StatusOK, ops.ExitUnavailable, "text/html", "a proxy"},
-			{http.StatusOK, ops.ExitOK, "application/octet-stream", "set substitute-path"},
+			{http.StatusOK, ops.ExitOK, "application/octet-stream", "sources: 1 of"},
 		} {
 			w.before = func(to http.ResponseWriter, r *http.Request, _ int) bool {
 				if !strings.HasSuffix(r.URL.Path, "/source/src/tiny.c") {

@@ -30,7 +30,8 @@ type file struct {
 
 	image    bool   // it is a program or library
 	fixed    bool   // ELF: it is not position-independent
-	main     bool   // ELF: it is a program, and no library
+	main     bool   // it is a program, and no library
+	fromGo   bool   // ELF: the Go linker has made it
 	dwarf    bool   // it has DWARF
 	split    bool   // a part of its DWARF is in a .dwp file
 	soname   string // ELF: the name by which programs load it
@@ -64,16 +65,19 @@ func inspectContent(r io.ReaderAt, size int64, path string) (_ *file, err error)
 		if e, err := elf.Parse(r, f.size); err == nil {
 			f.image, f.dwarf, f.soname = e.Executable(), e.DebugInfo() != nil, e.Soname()
 			f.fixed = e.Type == elf.TypeExec
+			f.fromGo = e.GoProgram()
 			f.main = f.fixed || f.soname == "" && e.Section(".interp") != nil // libc has both
 			f.split = f.ref(validate.RefDWO) != nil || namesDWO(e)
 		}
 	case symfile.PE:
 		if p, err := pe.Open(r, f.size); err == nil {
 			f.image, f.dwarf, f.checksum = true, p.HasDWARF(), pdbChecksum(p)
+			f.main = strings.EqualFold(filepath.Ext(path), ".exe")
 		}
 	case symfile.MachO, symfile.FatMachO:
 		if m, err := macho.Parse(r, f.size); err == nil {
 			f.image, f.dwarf = m.Slices[0].Type != macho.TypeDSYM, m.Slices[0].Dwarf() != nil
+			f.main = m.Slices[0].Type == macho.TypeExecute
 		}
 	}
 	return f, nil

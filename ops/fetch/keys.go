@@ -25,7 +25,7 @@ import (
 
 // dumpModule converts a module from a crash dump, sorting its keys into binary, debug info and (for minidumps) Breakpad keys.
 func dumpModule(from dumps.Module, format symfile.Format) *module {
-	m := &module{Name: from.Name, System: from.System || from.Path == profiles.Kernel, origin: from.Path, problem: from.Problem}
+	m := &module{Name: from.Name, System: from.System || from.Path == profiles.Kernel, origin: from.Path, problem: from.Problem, listed: &from}
 	for i, k := range from.Keys {
 		switch role := from.Roles[i]; {
 		case role == api.KeyImage:
@@ -65,7 +65,7 @@ func programModules(f *file) (modules []*module) {
 func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	ids, stems := map[string]bool{}, map[string]bool{}
 	for _, from := range crash.Modules {
-		m := dumps.Module{Name: from.Name, System: from.System}
+		m := dumps.Module{Name: from.Name, System: from.System, Vendor: from.Vendor}
 		for _, k := range from.Keys {
 			if q, err := symid.ParseQuery(k.Q); err == nil && len(q.Keys) > 0 {
 				m.Roles = append(m.Roles, k.Role)
@@ -87,7 +87,10 @@ func textModules(crash api.Crash, queries []api.FindQuery) (modules []*module) {
 	}
 	for _, from := range crash.Modules {
 		if len(from.Keys) == 0 && !stems[moduleStem(from.Name)] {
-			modules = append(modules, &module{Name: from.Name, System: from.System, problem: "the input contains no ID for it: " + selectBuild, lacksID: true})
+			m := dumpModule(dumps.Module{Name: from.Name, System: from.System, Vendor: from.Vendor}, symfile.Unknown)
+			m.problem = "the input contains no ID for it: " + selectBuild
+			m.lacksID = true
+			modules = append(modules, m)
 		}
 	}
 	return modules

@@ -77,14 +77,17 @@ func (f *folder) linkSubject(s *subject) (err error) {
 	}
 	shared := s.duplicateNames()
 	for _, m := range s.modules { // gdb and lldb also try the whole path
-		at, ok := sourcePlace(m.origin)
-		usablePath := ok && at[0] != '.'
-		isELF := hasKind(m.image, symid.KindBuildID)
-		if shared[m.Name] && isELF && usablePath {
+		if at, ok := m.originPlace(); ok && shared[m.Name] {
 			link(m.pathOf(roleImage), s.byName(), at)
 		}
 	}
 	return err
+}
+
+// originPlace returns the whole path of an ELF binary on the crashed machine, relative to a sysroot.
+func (m *module) originPlace() (at string, ok bool) {
+	at, ok = sourcePlace(m.origin)
+	return at, ok && at[0] != '.' && hasKind(m.image, symid.KindBuildID)
 }
 
 // needsLink reports whether the path at should be linked to from: either it does not exist, or it is a different regular file that

@@ -53,3 +53,16 @@ func (f *folder) programs(s *subject) (executed string, loaded tools.LoadedProgr
 	}
 	return f.imagePath(s, s.modules[i]), loaded
 }
+
+// goProgram returns the file with which Delve opens a core dump, if a Go program has written it.
+func (f *folder) goProgram(s *subject) tools.GoProgram {
+	i := slices.IndexFunc(s.modules, func(m *module) bool { return m.isProgram })
+	if s.kind != tools.Core || i < 0 || !s.modules[i].fromGo || s.modules[i].debugFile == nil {
+		return tools.GoProgram{}
+	}
+	program := s.modules[i]
+	if program.debugFile.image { // the program before it was stripped
+		return tools.GoProgram{Path: program.debugFile.path}
+	}
+	return tools.GoProgram{Path: f.imagePath(s, program), IsStripped: true}
+}

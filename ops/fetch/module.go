@@ -14,6 +14,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render/tools"
 	"symkeep/internal/symid"
@@ -25,7 +26,7 @@ import (
 // A module is a program or library. The exported fields are its result, and one line of --json.
 type module struct {
 	Name    string       `json:"module"`
-	System  bool         `json:"system,omitempty"`  // part of macOS or iOS, or the kernel in a profile; it does not count
+	System  bool         `json:"system,omitempty"`  // a system library that may lack files; it does not count
 	Files   []stored     `json:"files,omitempty"`   // that the folder has
 	Missing []lack       `json:"missing,omitempty"` // empty if the module is complete
 	Sources *sourceCount `json:"sources,omitempty"` // with --sources, if its debug file names any
@@ -36,13 +37,19 @@ type module struct {
 	lacksID bool   // a text or a profile has only its name
 	bare    string // the id, if the input has no whole key
 
+	listed  *dumps.Module // nil unless a dump, a profile or a stack trace lists the module
+	foreign bool          // it is not the team's own; see classify
+	why     string        // the server's reason for its missing files; may be empty
+
 	soname    string
+	fromGo    bool
 	isProgram bool     // an ELF image that is no library
 	isFixed   bool     // an ELF image that is not position-independent
 	debugFile *file    // nil if it is missing
 	sources   []string // paths inside the folder
 	units     []string // the same for its compiled source files, even if they are missing
 
+	named         map[string]bool // the source files to download; see scanSourcePaths
 	traversedDirs map[string]bool // see addTraversedDirs
 	sourcePaths   sourceList      // only recorded if the map exists
 
@@ -74,6 +81,8 @@ type lack struct {
 	Role   role   `json:"role,omitempty"`
 	Reason string `json:"reason"`
 	Retry  bool   `json:"retry,omitempty"` // another run may get the file
+
+	isMiss bool // the server has said that it doesn't have the file
 }
 
 func (m *module) keys() []symid.Key { return slices.Concat(m.image, m.debug, m.breakpad) }
@@ -129,7 +138,8 @@ func (f *fetcher) fetchModule(ctx context.Context, m *module) (err error) {
 		}
 	}
 	if image != nil {
-		m.soname, m.isProgram, m.isFixed = image.soname, image.main, image.fixed
+		m.soname, m.isProgram, m.isFixed = image.soname, image.main && image.Kind == catalog.KindELF, image.fixed
+		m.fromGo = image.fromGo
 	}
 	debug, err := f.fetchDebug(ctx, m, image)
 	if err != nil {
@@ -310,6 +320,8 @@ func (f *fetcher) need(ctx context.Context, m *module, as role, r request) (*fil
 	return got, err
 }
 
+const reasonNotFound = "not on the server"
+
 func lackOf(as role, err error) lack {
 	switch {
 	case errors.Is(err, api.ErrUpstreamDown):
@@ -319,7 +331,7 @@ func lackOf(as role, err error) lack {
 	case as == roleSource && errors.Is(err, api.ErrRefused):
 		return lack{Role: as, Reason: "a token with access to source files is required"}
 	case errors.Is(err, catalog.ErrNotFound):
-		return lack{Role: as, Reason: "not on the server"}
+		return lack{Role: as, Reason: reasonNotFound, isMiss: true}
 	}
 	return lack{Role: as, Reason: errmsg.Line(err), Retry: ops.IsTemporary(err)}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -80,7 +81,7 @@ func (o *options) resolveModulesByName(ctx context.Context, in *input) (*input, 
 			case !m.lacksID:
 				modules = append(modules, m)
 			case builds == nil:
-				modules = append(modules, &module{Name: m.Name, System: m.System, problem: "this version contains no file with that name"})
+				modules = append(modules, &module{Name: m.Name, System: m.System, listed: m.listed, problem: "this version contains no file with that name"})
 			default:
 				modules = append(modules, builds...)
 			}
@@ -117,6 +118,8 @@ type packageResult struct {
 	Missing map[string]lack   `json:"missing,omitempty"` // by path
 
 	Dependency string `json:"dependency,omitempty"` // for a package from another build: why it is included
+
+	programs []string // paths inside the folder; see findPrograms
 }
 
 // fetchRelease exports each good package of the selected version to its own directory and prints the result. Package exported
@@ -140,7 +143,7 @@ func (o *options) fetchRelease(ctx context.Context, clients []*api.Client) error
 	for _, pkg := range slices.Concat(r.good, r.providers, r.skipped) {
 		result := packageResult{Package: pkg.ID, Product: pkg.Product, Version: pkg.Version, State: pkg.State, Files: pkg.Files, Dependency: r.neededBy[pkg.ID]}
 		if pkg.State == catalog.StateGood && err == nil {
-			result.Missing, err = o.fetchPackage(ctx, f, pkg, result.Dependency)
+			err = o.fetchPackage(ctx, f, pkg, &result)
 			p.done.Add(1)
 		}
 		results = append(results, result)
@@ -152,23 +155,23 @@ func (o *options) fetchRelease(ctx context.Context, clients []*api.Client) error
 	return o.printRelease(r, results, f)
 }
 
-// fetchPackage downloads the files of a package that are not already present, and returns the failures by path. It writes the
+// fetchPackage downloads the files of a package that are not already present, and records the failures in result. It writes the
 // manifest first, so that an import notices an incomplete export.
-func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Package, dependency string) (map[string]lack, error) {
+func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Package, result *packageResult) error {
 	if _, err := catalog.ParsePackageID(string(p.ID)); err != nil {
-		return nil, err
+		return err
 	}
 	files, err := o.filesOf(ctx, p)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	contents := exported.New(p, files)
-	contents.Dependency = dependency
+	contents.Dependency = result.Dependency
 	if err := f.writeManifest(contents); err != nil {
-		return nil, err
+		return err
 	}
 	var mu sync.Mutex
-	missing := map[string]lack{}
+	result.Missing = map[string]lack{}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(lanes)
 	for i, file := range contents.Files {
@@ -184,15 +187,39 @@ func (o *options) fetchPackage(ctx context.Context, f *fetcher, p catalog.Packag
 			mu.Lock()
 			defer mu.Unlock()
 			failure := lackOf("", err)
-			missing[file.Path] = failure
+			result.Missing[file.Path] = failure
 			contents.Files[i].Missing = failure.Reason
 			return nil
 		})
 	}
-	if err := g.Wait(); err != nil || len(missing) == 0 {
-		return missing, err
+	if err := g.Wait(); err != nil {
+		return err
 	}
-	return missing, f.writeManifest(contents)
+	if result.Dependency == "" {
+		result.programs = f.folder.findPrograms(contents, files)
+	}
+	if len(result.Missing) == 0 {
+		return nil
+	}
+	return f.writeManifest(contents)
+}
+
+// maxPrograms is how many programs an export lists.
+const maxPrograms = 5
+
+// findPrograms returns the paths of the first executables in an exported package, as opposed to libraries and debug files.
+func (f *folder) findPrograms(contents exported.Contents, files []catalog.File) (programs []string) {
+	for i, file := range files {
+		at := path.Join(string(contents.Package), contents.Files[i].Local)
+		isBinary := file.Kind == catalog.KindELF || file.Kind == catalog.KindPE || file.Kind == catalog.KindMachO
+		if !isBinary || len(programs) == maxPrograms {
+			continue
+		}
+		if local, err := inspect(f.path(at)); err == nil && local.image && local.main {
+			programs = append(programs, at)
+		}
+	}
+	return programs
 }
 
 func (f *fetcher) writeManifest(contents exported.Contents) error {
@@ -259,7 +286,7 @@ func (o *options) writeReleaseJSON(results []packageResult, s releaseSummary) er
 	return render.WriteJSON(o.env.Stdout, map[string]releaseSummary{"summary": s})
 }
 
-// writeReleaseTable prints one row per package and the totals. It also lists, on standard error, what an import cannot restore.
+// writeReleaseTable prints one row per package, where the programs are, and the totals.
 func (o *options) writeReleaseTable(results []packageResult, s releaseSummary) error {
 	rows := [][]string{{"PACKAGE", "PRODUCT", "VERSION", "RESULT"}}
 	for _, r := range results {
@@ -272,7 +299,9 @@ func (o *options) writeReleaseTable(results []packageResult, s releaseSummary) e
 	if err := render.Table(o.env.Stdout, rows); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(o.env.Stdout, "\n%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
+	fmt.Fprintln(o.env.Stdout)
+	o.writePrograms(results)
+	_, err := fmt.Fprintf(o.env.Stdout, "%s of %s complete; downloaded %s, %s\n", render.Number(s.Complete), render.Count(s.Packages, "package"),
 		render.Count(s.Downloaded, "file"), render.Size(s.Bytes))
 	for _, item := range s.Omitted {
 		render.Wrap(o.env.Stdout, "not exported: ", item)
@@ -280,11 +309,22 @@ func (o *options) writeReleaseTable(results []packageResult, s releaseSummary) e
 	for _, item := range s.Lacking {
 		render.Wrap(o.env.Stdout, "INCOMPLETE: ", "the export lacks "+item)
 	}
-	fmt.Fprintln(o.env.Stderr, "note: importing this directory into another cluster will not restore:")
-	for _, item := range s.LeftBehind {
-		render.Wrap(o.env.Stderr, "  - ", item)
-	}
+	fmt.Fprintln(o.env.Stderr, "note: an import will not restore everything, such as accepted gaps and retention rules; --json has the list")
 	return err
+}
+
+// writePrograms says where the first programs of an export are or, if it has none, where its files are.
+func (o *options) writePrograms(results []packageResult) {
+	var programs []string
+	for _, r := range results {
+		programs = append(programs, r.programs...)
+	}
+	for _, at := range programs[:min(len(programs), maxPrograms)] {
+		fmt.Fprintln(o.env.Stdout, "program:", render.CleanLine(filepath.Join(o.dir, at)))
+	}
+	if len(programs) == 0 || len(programs) >= maxPrograms {
+		fmt.Fprintln(o.env.Stdout, "all files:", render.CleanLine(filepath.Join(o.dir, "PACKAGE", "files")))
+	}
 }
 
 // outcome returns the table text and the exit status for one exported package.

@@ -24,7 +24,7 @@ type result struct {
 	down     error // why no server has answered, or nil
 }
 
-// A summary is the last line of --json. Modules of macOS and iOS do not count, because only Apple has their symbols.
+// A summary is the last line of --json. Modules that are marked as System do not count.
 type summary struct {
 	Folder     string `json:"folder"`
 	Modules    int    `json:"modules"`
@@ -38,7 +38,8 @@ func (r result) print(p ops.Printer) error {
 	s := summary{Folder: r.folder.root, Downloaded: r.progress.files.Load(), Bytes: r.progress.stored.Load()}
 	var lacking []*module
 	for _, m := range r.in.modules {
-		if m.System {
+		isExcused := m.foreign && len(m.Missing) > 0 && r.down == nil // without a server, only its path suggests that
+		if m.System = m.System || isExcused; m.System {
 			continue
 		}
 		if s.Modules++; len(m.Missing) > 0 {
@@ -75,34 +76,67 @@ func (r result) warnings() (all []string) {
 	for _, err := range r.in.unread {
 		all = append(all, "not read: "+errmsg.Line(err))
 	}
-	var noCommand, noImage []string
+	var noCommand []string
 	for _, s := range r.in.subjects {
 		if s.kind&^tools.BuildIDs != 0 && s.path == "" {
 			noCommand = append(noCommand, s.name)
 		}
-		for _, m := range s.modules {
-			if s.kind == tools.Core && !hasKind(m.image, symid.KindPE) && m.pathOf(roleImage) == "" {
-				noImage = append(noImage, m.Name)
-			}
-		}
 	}
-	add := func(names []string, format string) {
-		if slices.Sort(names); len(names) > 0 {
-			all = append(all, fmt.Sprintf(format, render.FirstNames(slices.Compact(names))))
-		}
-	}
+	add := func(names []string, format string) { all = appendNames(all, names, format) }
 	add(r.in.skipped, "skipped the logs and debug files %s: pass them explicitly to fetch their symbols")
 	add(r.in.tooLong, "did not search %s, because texts in a directory may have at most 8 MiB: pass them explicitly")
 	add(noCommand, "too many inputs, so no debugger command is shown for %s: fetch a file on its own to see its command")
-	add(noImage, "the binary for %s is missing, so lldb may load a different build from this machine and show incorrect frames")
-	add(r.in.conflicts, "modules may use different versions of %s, so these sources are left out of the source tree: look for them in "+buildIDDir)
-	if root := r.folder.root; !tools.IsPrintable(root) || strings.ContainsRune(root, filepath.ListSeparator) {
-		all = append(all, "tools may split or misread the path "+root+": choose a path without colons, semicolons or quotes")
-	}
+	all = append(all, r.in.debuggerWarnings(r.folder)...)
 	if r.lacksAllSources() {
 		all = append(all, "no source files were downloaded: the build must be pushed with --sources, and your token needs access to source files")
 	}
 	return all
+}
+
+// debuggerWarnings returns why a debugger may show something wrong with the files in a folder.
+func (in *input) debuggerWarnings(dir *folder) (all []string) {
+	var own, system []string
+	for _, s := range in.subjects {
+		for _, m := range s.modules {
+			switch {
+			case s.kind != tools.Core || hasKind(m.image, symid.KindPE) || m.pathOf(roleImage) != "":
+			case m.foreign:
+				system = append(system, m.Name)
+			default:
+				own = append(own, m.Name)
+			}
+		}
+	}
+	all = appendNames(all, own, "the binary for %s is missing, so stack traces may be incomplete or wrong")
+	all = appendNames(all, system, "the binary for %s is missing, so stack traces may be incomplete or wrong: "+
+		"pass the crashed machine's files or its container image with --sysroot")
+	all = appendNames(all, in.conflicts, "modules may use different versions of %s, so these sources are left out of the source tree: look for them in "+buildIDDir)
+	if !tools.IsPrintable(dir.root) || strings.ContainsRune(dir.root, filepath.ListSeparator) {
+		all = append(all, "tools may split or misread the path "+dir.root+": choose a path without colons, semicolons or quotes")
+	}
+	return all
+}
+
+// appendNames appends a text that lists the first names, unless there are none.
+func appendNames(texts, names []string, format string) []string {
+	if len(names) == 0 {
+		return texts
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	return append(texts, fmt.Sprintf(format, render.FirstNames(names)))
+}
+
+// writeSystemGaps writes one line about the system libraries that lack debug symbols, if there are any.
+func writeSystemGaps(w io.Writer, head string, modules []*module) {
+	var names []string
+	for _, m := range modules {
+		if m.foreign && m.debugFile == nil && len(m.Missing) > 0 {
+			names = append(names, m.Name)
+		}
+	}
+	for _, text := range appendNames(nil, names, "no symbols for the system's %s") {
+		render.Wrap(w, head, text)
+	}
 }
 
 // writeSources counts the source files, and names the modules without any.
@@ -149,7 +183,10 @@ func (r result) writeText(w io.Writer, s summary, lacking []*module) error {
 		}
 		fmt.Fprintln(w)
 	}
-	err := writeSettings(w, r.in, r.folder)
+	err := writeCommands(w, r.in, r.folder)
+	if r.down == nil {
+		writeSystemGaps(w, "", r.in.modules)
+	}
 	if r.sources {
 		r.writeSources(w)
 	}

@@ -20,7 +20,22 @@ import (
 // namesPlaceholder stands for the folder by-name/HASH in the settings, if the subjects have several.
 const namesPlaceholder = "MODULES"
 
-// writeSettings writes the settings with which debuggers use the folder, and then the commands that open each subject.
+// writeCommands writes the commands that open each subject. If some subjects have none, the settings with which debuggers use the
+// folder come first.
+func writeCommands(w io.Writer, in *input, dir *folder) error {
+	commands, err := dir.commands(in.subjects)
+	if err != nil {
+		return err
+	}
+	if len(commands) == 0 || slices.ContainsFunc(in.subjects, func(s *subject) bool { return s.kind == 0 }) {
+		err = writeSettings(w, in, dir)
+	} else {
+		writeBlocks(w, dir.describe(&subject{modules: in.modules}).BlocksWithoutCommands())
+	}
+	writeBlocks(w, commands)
+	return err
+}
+
 func writeSettings(w io.Writer, in *input, dir *folder) error {
 	all, rows := dir.describe(&subject{modules: in.modules}), [][]string{{"DUMP", namesPlaceholder}}
 	all.Sources = ""
@@ -42,9 +57,7 @@ func writeSettings(w io.Writer, in *input, dir *folder) error {
 		}
 		fmt.Fprintln(w)
 	}
-	commands, err := dir.commands(in.subjects)
-	writeBlocks(w, commands)
-	return err
+	return nil
 }
 
 // common returns the one path that is not empty, or the placeholder if there are two.
@@ -71,15 +84,8 @@ func (f *folder) commands(subjects []*subject) (blocks []tools.Block, _ error) {
 		if s.path == "" && s.kind != tools.BuildIDs {
 			continue
 		}
-		stem := path.Join(scriptDir, path.Base(s.byName()))
-		in := tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Arch: s.arch, Stem: f.path(stem)}
-		in.Program, in.Loaded = f.programs(s)
-		for _, c := range in.Commands(shell) {
-			err := os.MkdirAll(f.path(scriptDir), 0o777)
-			if err == nil && c.Script != "" {
-				err = f.write(stem+"."+c.Tool, c.Script)
-			}
-			if err != nil {
+		for _, c := range f.toolInput(s, s.scriptStem()).Commands(shell) {
+			if err := f.writeScripts(s.scriptStem(), c.Files); err != nil {
 				return nil, err
 			}
 			title := "Command for " + c.Tool + where
@@ -92,6 +98,28 @@ func (f *folder) commands(subjects []*subject) (blocks []tools.Block, _ error) {
 		}
 	}
 	return blocks, nil
+}
+
+// scriptStem returns the path to which commands add an extension for their own files.
+func (s *subject) scriptStem() string { return path.Join(scriptDir, path.Base(s.byName())) }
+
+func (f *folder) toolInput(s *subject, stem string) tools.Input {
+	in := tools.Input{Folder: f.describe(s), Kind: s.kind, Path: s.path, Arch: s.arch, Stem: f.path(stem), Go: f.goProgram(s)}
+	in.Program, in.Loaded = f.programs(s)
+	return in
+}
+
+// writeScripts stores the files that a command reads, and creates the directory for those that it writes.
+func (f *folder) writeScripts(stem string, files map[string]string) error {
+	if err := os.MkdirAll(f.path(scriptDir), 0o777); err != nil {
+		return err
+	}
+	for extension, text := range files {
+		if err := f.write(stem+extension, text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // describe tells what the folder has for a subject. That includes the sources of earlier runs.

@@ -31,6 +31,9 @@ const (
 	stallLimit = time.Minute            // without a byte from the server
 	firstPause = 500 * time.Millisecond // after a failure; it doubles
 	maxRetries = 4                      // their pauses outlast the election of a leader
+
+	headStart    = 300 * time.Millisecond  // see choose
+	silenceLimit = 1500 * time.Millisecond // see watch
 )
 
 // A source requests files from the servers, and retries after failures. It is safe for concurrent use.
@@ -40,7 +43,10 @@ type source struct {
 	progress *progress
 	header   http.Header // added to every request for a file; may be nil
 
-	current atomic.Int32 // index of the client that is asked first
+	interactive bool // a debugger is waiting, so an unreachable server must be noticed within seconds
+
+	current  atomic.Int32 // index of the client that is asked first
+	checking atomic.Bool  // a call of watch is pinging the servers
 
 	// The servers get no request until a file is missing or stripped, so that a second run needs no network.
 	first    sync.Once
@@ -51,6 +57,16 @@ type source struct {
 
 func newSource(clients []*api.Client, patience time.Duration, p *progress) *source {
 	return &source{clients: clients, patience: patience, progress: p}
+}
+
+// offlineSource returns a source that sends no requests, so that only the files of the folder are used.
+func offlineSource(why error, p *progress) *source {
+	if fatal, ok := errors.AsType[*fatalError](why); ok {
+		why = fatal.error
+	}
+	s := &source{progress: p}
+	s.first.Do(func() { s.down.Store(&why) })
+	return s
 }
 
 // find returns the files that are served for a key or id. It returns none if the token is only for debuggers.
@@ -128,7 +144,7 @@ func (s *source) ask(ctx context.Context, c call) (err error) {
 		}
 		var late bool
 		at := s.current.Load()
-		late, err = s.try(ctx, s.clients[at], c, header)
+		late, err = s.try(ctx, at, c, header)
 		switch {
 		case err == nil, errors.As(err, new(*fatalError)):
 			return err
@@ -145,6 +161,8 @@ func (s *source) ask(ctx context.Context, c call) (err error) {
 			continue
 		case errors.Is(err, catalog.ErrNotFound), errors.Is(err, catalog.ErrConflict): // a conflict means a deleted package
 			return err
+		case s.unavailable() != nil:
+			return s.unavailable()
 		case c.advanced != nil && c.advanced():
 			retries = 0
 		case retries == maxRetries:
@@ -179,37 +197,102 @@ func (s *source) connect(ctx context.Context) error {
 	return err
 }
 
-// choose asks count servers in turn, and selects the first that is a node and accepts this client. No other server gets a request
-// for a file, because its 404 would look like a miss.
+// choose pings count servers, and selects the first to respond that is a node and accepts this client. No other server gets a request
+// for a file, because its 404 would look like a miss. Each server has a head start over the next one.
 func (s *source) choose(ctx context.Context, from, count int) error {
-	var errs []error
-	for n := range count {
-		i := (from + n) % len(s.clients)
-		c := s.clients[i]
-		limited, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
-		err := c.Ping(limited)
-		cancel()
-		switch {
-		case err == nil:
-			s.current.Store(int32(i))
-			return nil
-		case errors.Is(err, context.DeadlineExceeded):
-			err = api.Unreachable(fmt.Errorf("%s: no response for %s", c.Base(), ops.AnswerTimeout))
+	type response struct {
+		n   int
+		err error
+	}
+	var pinging sync.WaitGroup
+	defer pinging.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	responses, errs := make(chan response, count), make([]error, count)
+	for next, failed := 0, 0; failed < count; {
+		if n := next; n < count {
+			pinging.Go(func() { responses <- response{n, s.ping(ctx, s.clients[(from+n)%len(s.clients)])} })
+			next++
 		}
-		errs = append(errs, err)
+		select {
+		case <-time.After(headStart):
+		case r := <-responses:
+			if r.err == nil {
+				s.current.Store(int32((from + r.n) % len(s.clients)))
+				return nil
+			}
+			errs[r.n] = r.err
+			failed++
+		}
 	}
 	return api.JoinErrors(errs)
 }
 
+func (s *source) ping(ctx context.Context, c *api.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, s.answerLimit())
+	defer cancel()
+	err := c.Ping(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return api.Unreachable(fmt.Errorf("%s: no response for %s", c.Base(), s.answerLimit()))
+	}
+	return err
+}
+
+// answerLimit is the timeout of a request that doesn't download a file.
+func (s *source) answerLimit() time.Duration {
+	if s.interactive {
+		return probeTimeout
+	}
+	return ops.AnswerTimeout
+}
+
+var errSilent = errmsg.Errorf(catalog.ErrUnavailable, "the server has stopped responding")
+
+// watch returns true as soon as the server of a running request has stopped responding, and false when ctx ends. A request alone cannot
+// tell that from a slow upstream.
+func (s *source) watch(ctx context.Context, server int32) (silent bool) {
+	for {
+		before := s.progress.received.Load()
+		isQuiet := func() bool { return ctx.Err() == nil && s.progress.received.Load() == before }
+		if !sleep.For(ctx, silenceLimit) {
+			return false
+		}
+		if isQuiet() && s.checking.CompareAndSwap(false, true) {
+			if err := s.choose(ctx, int(s.current.Load()), len(s.clients)); ops.IsTemporary(err) && isQuiet() {
+				s.down.Store(&err)
+			}
+			s.checking.Store(false)
+		}
+		if s.unavailable() != nil || s.current.Load() != server && isQuiet() {
+			return true
+		}
+	}
+}
+
 // try sends one request. late reports that the server has probably given up waiting for an upstream.
-func (s *source) try(ctx context.Context, client *api.Client, c call, header http.Header) (late bool, err error) {
-	ctx, dog := watchdog.Start(ctx, stallLimit)
+func (s *source) try(ctx context.Context, server int32, c call, header http.Header) (late bool, err error) {
+	client := s.clients[server]
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watched, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
+	if s.interactive {
+		watching.Go(func() {
+			if s.watch(watched, server) {
+				abandon(errSilent)
+			}
+		})
+	}
+	ctx, dog := watchdog.Start(watched, stallLimit)
 	defer dog.Stop()
 	begun := time.Now()
 	resp, err := client.Symbol(ctx, c.method, c.route, header)
 	if err == nil {
 		defer resp.Body.Close()
 		err = c.read(resp, dog.Reader(resp.Body, stallLimit, func(n int) { s.progress.received.Add(int64(n)) }))
+	}
+	if err != nil && errors.Is(context.Cause(watched), errSilent) {
+		return false, fmt.Errorf("%s: %w", client.Base(), errSilent)
 	}
 	if errors.Is(dog.Explain(err), watchdog.ErrStalled) {
 		return false, errmsg.Errorf(catalog.ErrUnavailable, "%s: no data for %s", client.Base(), render.Duration(stallLimit))

@@ -130,7 +130,7 @@ func TestServers(t *testing.T) {
 
 		begun := time.Now()
 		w.servers = []string{dead}
-		w.run(dump, ops.ExitUnavailable, ".sympath", "1 of 2 modules", dead)
+		w.run(dump, ops.ExitUnavailable, "Command for windbg", "1 of 2 modules", dead)
 		if took := time.Since(begun); took > 0 {
 			w.t.Errorf("fetch without a server took %v, want no retry", took)
 		}

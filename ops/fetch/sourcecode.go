@@ -8,13 +8,13 @@ import (
 	"maps"
 	"os"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"symkeep/internal/api"
-	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile/dwarf/functions"
@@ -46,13 +46,29 @@ func sourcePlace(source string) (at string, ok bool) {
 	return at, isFilePath(at)
 }
 
-// fetchAllSources downloads every module's source files, builds a source tree for each input, and records conflicting paths in
-// in.conflicts.
-func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
-	for _, m := range in.modules {
-		if err := f.fetchSources(ctx, m); err != nil {
+// scanAllSources records in each module which source files its debug info references. An error affects only one module.
+func (f *fetcher) scanAllSources(modules []*module) error {
+	var g errgroup.Group
+	g.SetLimit(runtime.GOMAXPROCS(0))
+	for _, m := range modules {
+		g.Go(func() (err error) {
+			m.named, err = f.scanSourcePaths(m)
 			return err
-		}
+		})
+	}
+	return g.Wait()
+}
+
+// fetchAllSources downloads the source files that scanAllSources has found, builds a source tree for each input, and records
+// conflicting paths in in.conflicts.
+func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(f.lanes)
+	for _, m := range in.modules {
+		g.Go(func() error { return f.fetchNamedSources(ctx, m) })
+	}
+	if err := g.Wait(); err != nil {
+		return err
 	}
 	for _, s := range in.subjects {
 		conflicts, err := f.folder.linkSources(s)
@@ -65,10 +81,17 @@ func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
 }
 
 // fetchSources downloads the source files referenced by a module's debug info, and records the result in the module.
-func (f *fetcher) fetchSources(ctx context.Context, m *module) error {
-	named, err := f.scanSourcePaths(m)
-	if err != nil || len(named) == 0 {
+func (f *fetcher) fetchSources(ctx context.Context, m *module) (err error) {
+	if m.named, err = f.scanSourcePaths(m); err != nil {
 		return err
+	}
+	return f.fetchNamedSources(ctx, m)
+}
+
+func (f *fetcher) fetchNamedSources(ctx context.Context, m *module) error {
+	named := m.named
+	if len(named) == 0 {
+		return nil
 	}
 	key := m.debugKey()
 	m.Sources = &sourceCount{Named: len(named)}
@@ -113,15 +136,15 @@ func appendTarget(targets []target, k symid.Key, route string) []target {
 // other failure stops the remaining downloads. Fatal errors are returned, and others are recorded in the module.
 func (f *fetcher) downloadSources(ctx context.Context, m *module, targets []target) error {
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(sourceLanes)
 	for _, t := range targets {
+		f.sourceSlots <- struct{}{}
 		g.Go(func() error {
+			defer func() { <-f.sourceSlots }()
 			if f.folder.has(t.at) || gctx.Err() != nil {
 				return nil
 			}
 			err := f.download(ctx, t)
-			definitelyMissing := errors.Is(err, catalog.ErrNotFound) && !errors.Is(err, api.ErrUpstreamDown)
-			if definitelyMissing {
+			if isDefiniteMiss(err) {
 				return nil
 			}
 			return err

@@ -60,6 +60,15 @@ type Input struct {
 	Stem    string // a path to which commands add an extension for their own files
 
 	Loaded LoadedProgram // if Program is the dynamic loader
+	Go     GoProgram     // if Go has built it
+
+	delveInit string // the user's own script
+}
+
+// A GoProgram is the executable with which Delve opens a core dump.
+type GoProgram struct {
+	Path       string // may be empty
+	IsStripped bool   // its debug info is in a separate file
 }
 
 // A LoadedProgram was started as an argument of the dynamic loader, so debuggers don't find it in a core dump.
@@ -84,15 +93,25 @@ func (f Folder) Blocks() (blocks []Block) {
 	return blocks
 }
 
+// BlocksWithoutCommands returns the settings of the tools for which there is never a command.
+func (f Folder) BlocksWithoutCommands() (blocks []Block) {
+	for _, t := range table {
+		if t.blocks != nil && t.command == nil && t.reads&f.Files != 0 {
+			blocks = append(blocks, t.blocks(f)...)
+		}
+	}
+	return blocks
+}
+
 // A Command opens an input in a tool.
 type Command struct {
 	Tool, Line string
-	Script     string // the caller must write it to Stem + "." + Tool, unless it is empty
+	Files      map[string]string // the caller must write each text to Stem followed by its key
 }
 
 // Commands returns a command for each tool that can open the input and read its symbols.
 func (in Input) Commands(sh Shell) (commands []Command) {
-	for _, t := range table {
+	for _, t := range append(slices.Clip(table), delve) {
 		if t.reads&in.Files == 0 || t.opens&in.Kind == 0 {
 			continue
 		}
@@ -100,13 +119,20 @@ func (in Input) Commands(sh Shell) (commands []Command) {
 		if steps == nil {
 			continue
 		}
-		c := Command{Tool: cmp.Or(t.script, steps[0].args[0]), Line: sh.line(steps)}
-		if t.script != "" {
-			c.Script = strings.Join(t.blocks(in.Folder)[0].Lines, "\n") + "\n"
-		}
-		commands = append(commands, c)
+		commands = append(commands, Command{Tool: cmp.Or(t.script, steps[0].args[0]), Line: sh.line(steps), Files: t.files(in)})
 	}
 	return commands
+}
+
+// files returns the files that the tool's command reads, as in Command.Files.
+func (t tool) files(in Input) map[string]string {
+	switch {
+	case t.otherFiles != nil:
+		return t.otherFiles(in)
+	case t.script != "":
+		return map[string]string{"." + t.script: strings.Join(t.blocks(in.Folder)[0].Lines, "\n") + "\n"}
+	}
+	return nil
 }
 
 func windbgBlocks(f Folder) []Block {
@@ -121,6 +147,9 @@ func windbgCommand(in Input) []step {
 	args := []string{"windbg", "-y", "srv*" + in.Root, "-i", "srv*" + in.Root}
 	if in.Sources != "" {
 		args = append(args, "-srcpath", in.Sources)
+	}
+	if in.Kind == Minidump { // show the crash instead of the code that has written the dump
+		args = append(args, "-lines", "-c", ".ecxr")
 	}
 	return singleStep(append(args, "-z", in.Path)...)
 }

@@ -65,6 +65,14 @@ func (sh Shell) Word(text string) string {
 	return sh.quote(text)
 }
 
+// Export returns the command that sets an environment variable for all later commands.
+func (sh Shell) Export(name, value string) string {
+	if sh == PowerShell {
+		return "$env:" + name + "=" + sh.quote(value)
+	}
+	return "export " + name + "=" + sh.Word(value)
+}
+
 func (sh Shell) quote(text string) string {
 	if sh == PowerShell { // typographic quotes also end its strings
 		return "'" + strings.NewReplacer("'", "''", "‘", "‘‘", "’", "’’", "‚", "‚‚", "‛", "‛‛").Replace(text) + "'"

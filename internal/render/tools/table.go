@@ -12,6 +12,8 @@ type tool struct {
 	opens   Kinds                // inputs that command can open
 	command func(Input) []step   // returns nil if the tool would find no symbols
 	script  string               // extension of the file from which the command reads the first block, or empty
+
+	otherFiles func(Input) map[string]string // replaces script; see Command.Files
 }
 
 const (

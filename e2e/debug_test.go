@@ -119,8 +119,8 @@ symkeep token create --role reader ann >token
 	on(desk, "mkdir empty; cd empty; symkeep debug ../core"+gdb, sources...)
 	on(desk, "symkeep debug core"+gdb, sources...) // here, src has other files with the same names
 	on(desk, "symkeep debug core --with lldb -- -b -o bt -o 'frame select 3' -o 'frame select 4'", sources...)
-	on(desk, `printf 'goroutines -with userloc main.transfer\nlist main.transfer\nexit\n' >commands
-symkeep debug svc.core -- --allow-non-terminal-interactive --check-go-version=false --init commands`, "[2 goroutines]", "SOURCE of the service")
+	on(desk, `printf 'goroutines -t\nlist main.transfer\nexit\n' >commands
+symkeep debug svc.core -- --allow-non-terminal-interactive --check-go-version=false --init commands`, "Mutex).lockSlow", "in main.transfer", "SOURCE of the service")
 	packets := captured()
 	for _, secret := range []string{strings.TrimSpace(string(token)), "SOURCE of", "buildid/"} {
 		if bytes.Contains(packets, []byte(secret)) || len(packets) < 1<<20 {
@@ -134,33 +134,7 @@ symkeep debug svc.core -- --allow-non-terminal-interactive --check-go-version=fa
 
 // capture records the packets of a host until the result is called.
 func (w *network) capture(host int) (stop func() []byte) {
-	opened := make(chan error)
-	var socket *os.File
-	go func() {
-		runtime.LockOSThread() // the thread ends with this goroutine
-		ns, err := os.Open("/run/netns/" + w.ns(host))
-		if err == nil {
-			defer ns.Close()
-			err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
-		}
-		var eth0 *net.Interface
-		if err == nil {
-			eth0, err = net.InterfaceByName("eth0")
-		}
-		var fd int
-		if err == nil {
-			fd, err = unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-		}
-		if err == nil {
-			socket = os.NewFile(uintptr(fd), "packets")
-			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 64<<20)
-			err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: unix.ETH_P_ALL << 8, Ifindex: eth0.Index})
-		}
-		opened <- err
-	}()
-	if err := <-opened; err != nil {
-		w.t.Fatal(err)
-	}
+	socket := w.packetSocket(host)
 	var packets bytes.Buffer
 	var reading sync.WaitGroup
 	reading.Go(func() {
@@ -176,6 +150,32 @@ func (w *network) capture(host int) (stop func() []byte) {
 		reading.Wait()
 		return packets.Bytes()
 	}
+}
+
+// packetSocket opens a socket that receives all packets on a host's network interface.
+func (w *network) packetSocket(host int) *os.File {
+	must := func(err error) {
+		if err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread() // if the thread ended, the nodes that it has started would be killed
+	own, err := os.Open("/proc/thread-self/ns/net")
+	must(err)
+	defer own.Close()
+	other, err := os.Open("/run/netns/" + w.ns(host))
+	must(err)
+	defer other.Close()
+	must(unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
+	defer unix.Setns(int(own.Fd()), unix.CLONE_NEWNET)
+	eth0, err := net.InterfaceByName("eth0")
+	must(err)
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	must(err)
+	must(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 64<<20))
+	must(unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: unix.ETH_P_ALL << 8, Ifindex: eth0.Index}))
+	return os.NewFile(uintptr(fd), "packets")
 }
 
 func TestDebug(t *testing.T) {
@@ -242,8 +242,8 @@ rm -r "$XDG_CACHE_HOME"/*; head -c 7M /dev/zero >"$XDG_CACHE_HOME/other"; symkee
 		s.await("waiting")
 		s.send("\x03")
 		s.await("received signal SIGINT")
-		s.send("shell sleep 1\nlist shop_total\n") // other commands end within a second of Ctrl-C
-		s.await("SOURCE of the library")
+		s.send("shell sleep 1\nlist main\n") // other commands end within a second of Ctrl-C
+		s.await("SOURCE of the program")
 		s.send("kill\ny\nquit 3\n")
 		s.wantExit(3)
 	})

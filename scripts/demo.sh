@@ -171,16 +171,17 @@ fetch_symbols() {
 	show $bin fetch --server "https://$third" --output $dir/symbols $desk
 	same $dir/symbols/.build-id/*/"${go_id#??}.debug" $build/hello
 
-	say "For symbols, debuggers need only the address of a node. Source code needs a debugger token"
-	prompt "export DEBUGINFOD_URLS=http://_:\$($bin token create --server https://$first --debugger desk)@$third"
-	token=$($bin token create --server "https://$first" --debugger desk 2>$dir/command.log)
-	export DEBUGINFOD_URLS="http://_:$token@$third"
+	say "The developer logs in once. After that, symkeep debug connects any debugger to the cluster"
+	prompt "$bin token create --server https://$first --role reader desk >$dir/desk.token"
+	$bin token create --server "https://$first" --role reader desk >$dir/desk.token 2>$dir/command.log
+	unset SYMKEEP_TOKEN
+	show $bin login "https://$third" --token-file $dir/desk.token
 }
 
 run_elfutils() {
 	has debuginfod-find || { skip "elfutils: needs debuginfod-find" && return; }
 	say "elfutils downloads the debug information for a build ID"
-	show debuginfod-find debuginfo "$go_id"
+	show $bin debug -- debuginfod-find debuginfo "$go_id"
 	same "$(cat $dir/output)" $build/hello
 }
 
@@ -192,10 +193,10 @@ run_gdb() {
 		expect 0 "$3" gdb -nx -batch -iex "set debug-file-directory $dir/symbols" -ex "info line $2" "$desk/$1"
 	elif [ "$1" = app ]; then
 		say "gdb lists the source of a stripped program. Only the cluster still has the source file"
-		expect 0 'int main(void)' gdb -nx -batch -iex 'set debuginfod enabled on' -ex 'list main' $desk/app
+		expect 0 'int main(void)' $bin debug -- gdb -nx -batch -ex 'list main' $desk/app
 	else
 		say "gdb finds a function's source line in a stripped program"
-		expect 0 "$3" gdb -nx -batch -iex 'set debuginfod enabled on' -ex "info line $2" $desk/hello
+		expect 0 "$3" $bin debug -- gdb -nx -batch -ex "info line $2" $desk/hello
 	fi
 }
 
@@ -212,7 +213,7 @@ run_delve() {
 	set -- env XDG_CONFIG_HOME=$dir/config dlv exec --allow-non-terminal-interactive --init $dir/delve.txt
 	has debuginfod-find && try "$@" $build/hello || { skip "delve: needs dlv, debuginfod-find and permission to trace a process" && return; }
 	say "delve prints a variable of the stripped Go program"
-	expect 0 '"hello"' "$@" $desk/hello
+	expect 0 '"hello"' $bin debug -- "$@" $desk/hello
 }
 
 read_pdb() {
@@ -246,7 +247,8 @@ read_crash() {
 		{ skip "the stack trace: needs the C program, gdb and permission to trace a process" && return; }
 	say "The stripped program has crashed, and the third node turns the core dump into a stack trace"
 	expect 0 'crash_here at .*app\.c:5 ' $bin symbolicate --server "https://$third" $desk/app.core
-	echo "To see the source lines, drop $desk/app.core on https://$first/ui/find"
+	say "One command opens the same dump in gdb, with its source code"
+	expect 0 'return \*p' $bin debug $desk/app.core -- -nx -batch -ex bt
 }
 
 summarize() {
@@ -258,7 +260,7 @@ summarize() {
 	cat <<-END
 		  WinDbg and Visual Studio symbol path      srv*C:\\symbols*http://$first
 		  gdb, lldb, elfutils                       export DEBUGINFOD_URLS=http://$first
-		  the same, with source code                export DEBUGINFOD_URLS=http://_:$token@$first
+		  any debugger, with source code            SYMKEEP_CONFIG_DIR=$dir/config $bin debug -- gdb $desk/app
 		  list packages, with an operator token     export SYMKEEP_CA=$SYMKEEP_CA SYMKEEP_TOKEN=\$($bin token create --data-dir $dir/n1 --role operator desk)
 		                                            $bin package list --server https://$first
 		  web interface, with the same token        https://$first/
@@ -290,6 +292,7 @@ say "Build small sample programs with the installed compilers"
 compile_go
 compile_c
 start_nodes
+export XDG_CACHE_HOME="$PWD/$dir/cache" # after the compilers, which may use the user's
 push_packages
 fetch_symbols
 run_elfutils

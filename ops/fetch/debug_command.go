@@ -140,14 +140,14 @@ func (o *debugOptions) runCommand(ctx context.Context, to *uplink, command []str
 	return o.runWithRelay(ctx, to, session{program: program, args: args, command: command, connected: from})
 }
 
-// limitationOf returns what to do instead if a program cannot get everything from the relay, or "".
+// limitationOf returns what to do instead if a program cannot get everything from the relay, or "". program is empty if it is unknown.
 func limitationOf(program string) string {
-	isLLDB := tools.DebuggerOf(program) == tools.LLDB
+	debugger := tools.DebuggerOf(program)
 	name := filepath.Base(program)
 	switch {
-	case runtime.GOOS == "darwin" && (isLLDB || name == "xcrun" || name == "open"):
+	case runtime.GOOS == "darwin" && debugger != tools.GDB:
 		return "Apple's tools don't use this relay: set them up with `symkeep dsym-for-uuid --install`"
-	case isLLDB:
+	case debugger == tools.LLDB:
 		return "lldb doesn't download source files: use `symkeep debug DUMP --with lldb` or `symkeep fetch --sources PROGRAM`"
 	case name == "perf" || strings.HasPrefix(name, "perf_"):
 		return "many builds of perf cannot download symbols: use `symkeep fetch perf.data -o symbols`"

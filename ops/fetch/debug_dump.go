@@ -31,7 +31,7 @@ func (o *debugOptions) openDump(ctx context.Context, to *uplink, dump string, mo
 		return errmsg.New(ops.ErrUsage, remedy.Say("choose gdb, lldb, dlv, cdb or windbg"), "--with %s: unknown debugger", o.with)
 	}
 	if info, err := os.Stat(dump); dump != "-" && (err != nil || info.IsDir()) {
-		return errmsg.New(ops.ErrUsage, remedy.Say("pass a core dump or minidump, or put -- before a command"), "%s: no such file", dump)
+		return errmsg.New(ops.ErrUsage, remedy.Say("pass a core dump or minidump, or put -- before a command"), "%s is not a readable file", dump)
 	}
 	dir, err := o.cacheDir()
 	if err != nil {
@@ -121,6 +121,9 @@ func readDump(ctx context.Context, dir, dump string) (*input, error) {
 	case len(found) == 0:
 		return nil, errmsg.New(ops.ErrUsage, remedy.Say("use `symkeep symbolicate` for a crash report, or `symkeep fetch` for a profile"),
 			"%s is neither a core dump nor a minidump", dump)
+	}
+	for _, m := range found[0].modules {
+		m.breakpad = nil // no debugger reads it
 	}
 	only := &input{byID: map[string]*module{}}
 	only.addSubject(found[0])

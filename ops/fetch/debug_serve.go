@@ -100,6 +100,9 @@ func (o *debugOptions) announce(ctx context.Context, r *relay, dir string, envir
 	variables := environment.Settings(r.url, clusterURLs(ctx, r.uplink, connected, environment))
 	variables = append(variables, debugenv.SourceSettingsVariable+"="+filepath.Join(dir, relaySourcesFile))
 	writeRelaySettings(o.env.Stdout, r.url, environment.SymbolServer(r.url), variables)
+	if note := limitationOf(""); note != "" {
+		fmt.Fprintln(o.env.Stderr, "note:", note)
+	}
 	fmt.Fprintln(o.env.Stderr, "The relay is running until you press Ctrl-C. Keep its address private: it gives access to your source code.")
 	return nil
 }

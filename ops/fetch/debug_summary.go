@@ -40,6 +40,7 @@ func (s sessionSummary) print(ctx context.Context) {
 	for _, p := range problems {
 		switch m := s.moduleOf(p.key); {
 		case m != nil && m.foreign:
+		case m == nil && s.modules != nil && p.key.Kind == symid.KindBuildID: // the vDSO, or a dwz file that its module reports
 		case isDefiniteMiss(p.err):
 			misses = append(misses, p)
 		default:
@@ -112,6 +113,9 @@ func (s sessionSummary) describeModules() (lines []string) {
 		what, why := row[1], row[2]
 		if m.Missing[0].isMiss {
 			why = cmp.Or(m.why, why)
+		}
+		if m.Missing[0].isRefusal {
+			why += "; run `symkeep login` with a valid one"
 		}
 		lines = append(lines, fmt.Sprintf("%s lacks its %s: %s", m.Name, what, why))
 	}

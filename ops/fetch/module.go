@@ -82,7 +82,8 @@ type lack struct {
 	Reason string `json:"reason"`
 	Retry  bool   `json:"retry,omitempty"` // another run may get the file
 
-	isMiss bool // the server has said that it doesn't have the file
+	isMiss    bool // the server has said that it doesn't have the file
+	isRefusal bool // another token may get it
 }
 
 func (m *module) keys() []symid.Key { return slices.Concat(m.image, m.debug, m.breakpad) }
@@ -327,9 +328,9 @@ func lackOf(as role, err error) lack {
 	case errors.Is(err, api.ErrUpstreamDown):
 		return lack{Role: as, Reason: "not on the server, and an upstream is down", Retry: true}
 	case errors.Is(err, api.ErrEmbedsSource):
-		return lack{Role: as, Reason: "it embeds source code, so a token with access to source files is required"}
+		return lack{Role: as, Reason: "it embeds source code, so a token with access to source files is required", isRefusal: true}
 	case as == roleSource && errors.Is(err, api.ErrRefused):
-		return lack{Role: as, Reason: "a token with access to source files is required"}
+		return lack{Role: as, Reason: "a token with access to source files is required", isRefusal: true}
 	case errors.Is(err, catalog.ErrNotFound):
 		return lack{Role: as, Reason: reasonNotFound, isMiss: true}
 	}

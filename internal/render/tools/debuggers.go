@@ -119,7 +119,7 @@ func EnableDebuginfod() []string { return []string{"-iex", "set debuginfod enabl
 func RelayBlocks(url, symbolServer string) []Block {
 	return []Block{
 		{"gdb", []string{"set debuginfod enabled on", "set debuginfod urls " + url}},
-		{"lldb", []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + url}},
+		{"lldb on Linux, which gets sources only from `symkeep debug DUMP` or `symkeep fetch`", []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + url}},
 		{"WinDbg and cdb", []string{".sympath+ " + symbolServer}},
 		{"Visual Studio, VS Code and Rider, as a symbol location", []string{url}},
 	}

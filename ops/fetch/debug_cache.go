@@ -134,7 +134,7 @@ func isInUse(record string) bool {
 	if err != nil {
 		return false
 	}
-	defer lockfile.Close(f) //nolint:errcheck // it was only read
+	defer lockfile.Close(f)
 	err = lockfile.Lock(f)
 	return lockfile.Taken(err) || err != nil && isRecent(record)
 }
@@ -187,7 +187,7 @@ func (c *debugCache) trim(limit int64) (done bool) {
 	if err != nil {
 		return false
 	}
-	defer lockfile.Close(lock) //nolint:errcheck // it has no content
+	defer lockfile.Close(lock)
 	if lockfile.Taken(lockfile.Lock(lock)) {
 		return false
 	}

@@ -120,7 +120,7 @@ symkeep token create --role reader ann >token
 	on(desk, "symkeep debug core"+gdb, sources...) // here, src has other files with the same names
 	on(desk, "symkeep debug core --with lldb -- -b -o bt -o 'frame select 3' -o 'frame select 4'", sources...)
 	on(desk, `printf 'goroutines -t\nlist main.transfer\nexit\n' >commands
-symkeep debug svc.core -- --allow-non-terminal-interactive --check-go-version=false --init commands`, "Mutex).lockSlow", "in main.transfer", "SOURCE of the service")
+symkeep debug svc.core -- --allow-non-terminal-interactive --check-go-version=false --init commands`, "[sync.Mutex.Lock]", "main.go:15", "SOURCE of the service")
 	packets := captured()
 	for _, secret := range []string{strings.TrimSpace(string(token)), "SOURCE of", "buildid/"} {
 		if bytes.Contains(packets, []byte(secret)) || len(packets) < 1<<20 {

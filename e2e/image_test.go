@@ -79,7 +79,7 @@ func TestPushImage(t *testing.T) {
 	}))
 	defer vendor.Close()
 	do(0, "upstream", "add", "vendor", vendor.URL, "--protocol", "breakpad", "--never", "acme*")
-	for name, isPublic := range map[string]bool{"libcodec": true, "libverbose": true, "libold": true, "libshop": false, "libmaybe": false} {
+	for name, isPublic := range map[string]bool{"libcodec": true, "libverbose": true, "libold": true, "libshop": false, "libz": false} {
 		resp, err := http.Get(fmt.Sprintf("%s/%s.so/%033X/%s.so.sym", server, name, 16, name))
 		if err != nil {
 			t.Fatal(err)

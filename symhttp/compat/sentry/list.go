@@ -24,7 +24,6 @@ type file struct {
 	Sum     upload.SHA1 `json:"-"`
 	Name    string      `json:"name"`
 	DebugID string      `json:"debug_id"`
-	CodeID  string      `json:"code_id"`
 	Chunks  chunkList   `json:"chunks"`
 }
 

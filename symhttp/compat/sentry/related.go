@@ -4,15 +4,15 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha1"
+	"encoding/binary"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/api/upload"
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/symid"
 )
 
 // Version 4 of the client splits a run into lists of 1,000 files, and nothing tells which lists belong together. Each becomes a
@@ -159,16 +159,27 @@ func (h handler) keepForRelated(ctx context.Context, a *assembly) error {
 	return nil
 }
 
+// withBuildIDs returns the ELF files that have one of some build IDs. A list has only the debug IDs that follow from them.
+func (l list) withBuildIDs(ids []symid.BuildID) (found list) {
+	wanted := map[symid.DebugID]bool{}
+	for _, id := range ids {
+		wanted[id.DebugID(binary.LittleEndian)] = true
+		wanted[id.DebugID(binary.BigEndian)] = true
+	}
+	for _, f := range l {
+		if id, ok := parseDebugID(f.DebugID); ok && wanted[id] {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
 // addDwzFiles adds the dwz files that the draft needs from related lists. If their chunks are gone, an earlier package has them.
 func (h handler) addDwzFiles(ctx context.Context, a *assembly, d upload.Draft) error {
-	needed := map[string]bool{}
-	for _, id := range d.MissingDwzFiles() {
-		needed[id.String()] = true
-	}
+	missing := d.MissingDwzFiles()
 	var found list
 	for _, other := range a.related {
-		isOther := func(f file) bool { return !needed[strings.ToLower(f.CodeID)] }
-		found = append(found, slices.DeleteFunc(slices.Clone(other.files), isOther)...)
+		found = append(found, other.files.withBuildIDs(missing)...)
 	}
 	if len(found) == 0 {
 		return nil

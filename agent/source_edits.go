@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -23,35 +24,45 @@ type definition struct {
 	word         string // the part of the function's name that the source code spells out
 }
 
-// dropEdited removes the source files without a checksum whose text contradicts the debug info.
-func (c *collector) dropEdited() error {
-	if len(c.unchecked) == 0 {
-		return nil
+// definitions has the functions of source files, by path of symid.CleanSource.
+type definitions map[string]map[definition]bool
+
+// readDefinitions returns the functions of the source files that have no checksum.
+func (c *collector) readDefinitions() (definitions, error) {
+	wanted := map[string]bool{}
+	for source := range c.unchecked {
+		wanted[source] = true
 	}
-	defined := map[string]map[definition]bool{}
-	for _, f := range c.withoutSums {
-		if err := c.addDefinitions(defined, f); err != nil {
-			return err
+	for source, r := range c.relative {
+		if r.Sum == "" {
+			wanted[source] = true
 		}
 	}
-	c.files = slices.DeleteFunc(c.files, func(f File) bool {
+	defined := definitions{}
+	if len(wanted) == 0 {
+		return defined, nil
+	}
+	for _, f := range c.withoutSums {
+		if err := c.addDefinitions(defined, f, wanted); err != nil {
+			return nil, err
+		}
+	}
+	return defined, nil
+}
+
+// dropEdited removes the source files without a checksum whose text contradicts the debug info.
+func (c *collector) dropEdited(defined definitions) {
+	c.drop(moved, func(f File) bool {
 		if defined[f.Source] == nil {
 			return false
 		}
 		text, err := f.text()
-		if err == nil && !contradicts(f.Source, text, defined[f.Source]) {
-			return false
-		}
-		c.left[moved].Add(c.unchecked[f.Source].name)
-		c.bytes -= f.Size
-		delete(c.unchecked, f.Source)
-		return true
+		return err != nil || contradicts(f.Source, text, defined[f.Source])
 	})
-	return nil
 }
 
-// addDefinitions adds the functions of a binary that are defined in unchecked source files.
-func (c *collector) addDefinitions(defined map[string]map[definition]bool, f *File) error {
+// addDefinitions adds the functions of a binary that are defined in the wanted source files.
+func (c *collector) addDefinitions(defined definitions, f *File, wanted map[string]bool) error {
 	cleaned := map[string]string{}
 	visit := func(d functions.Declaration) error {
 		source, known := cleaned[d.Path]
@@ -59,7 +70,7 @@ func (c *collector) addDefinitions(defined map[string]map[definition]bool, f *Fi
 			source = symid.CleanSource(d.Path)
 			cleaned[d.Path] = source
 		}
-		if _, wanted := c.unchecked[source]; wanted {
+		if wanted[source] {
 			if defined[source] == nil {
 				defined[source] = map[definition]bool{}
 			}
@@ -108,13 +119,14 @@ var cExtensions = []string{".c", ".cc", ".cpp", ".cxx", ".c++", ".h", ".hh", ".h
 var renumbers = regexp.MustCompile(`(?m)^[ \t]*#[ \t]*(line[ \t]|\d|include.{250})|^//line |\r[^\n]`)
 
 // contradicts reports whether a text visibly isn't the one in which the functions were defined. One function that is not at its column
-// is proof. Without columns, macros look like mistakes, so most functions must be missing.
+// is proof, and so is a Go function at a line that declares none. Otherwise, macros look like mistakes, so most functions must be missing.
 func contradicts(name string, text []byte, defined map[definition]bool) bool {
 	if isUTF16(text) {
 		return false
 	}
 	lines := bytes.Split(text, []byte("\n"))
 	hasExactColumns := slices.Contains(cExtensions, strings.ToLower(path.Ext(name)))
+	isGo := path.Ext(name) == ".go"
 	missing, proven := 0, false
 	for d := range defined {
 		var line []byte
@@ -123,6 +135,8 @@ func contradicts(name string, text []byte, defined map[definition]bool) bool {
 		}
 		switch {
 		case hasWord(line, d.word):
+		case isGo && !goGenerated.MatchString(d.word) && !hasWord(line, "func"):
+			proven = true
 		case hasExactColumns && d.column > 0:
 			proven = proven || !startsWord(line, int(d.column)-1) // otherwise a macro may have produced the name
 		case len(bytes.TrimSpace(line)) == 0 || isElsewhere(d, lines, text):
@@ -130,6 +144,27 @@ func contradicts(name string, text []byte, defined map[definition]bool) bool {
 		}
 	}
 	return (proven || 2*missing > len(defined)) && !renumbers.Match(text)
+}
+
+// countDefined returns how many functions have their name at their line.
+func countDefined(text []byte, defined map[definition]bool) (n int) {
+	lines := bytes.Split(text, []byte("\n"))
+	for d := range defined {
+		if int(d.line) <= len(lines) && hasWord(lines[d.line-1], d.word) {
+			n++
+		}
+	}
+	return n
+}
+
+// goGenerated matches the names that Go gives to closures, wrappers and package initializers.
+var goGenerated = regexp.MustCompile(`^(?:|init|fm|(?:func|gowrap|deferwrap|range)\d+)$`)
+
+// definesAll reports whether a Go file has all named functions at their lines.
+func definesAll(text []byte, defined map[definition]bool) bool {
+	named := maps.Clone(defined)
+	maps.DeleteFunc(named, func(d definition, _ bool) bool { return goGenerated.MatchString(d.word) })
+	return countDefined(text, named) == len(named)
 }
 
 // macroCall matches the beginning of a line that may define a function through a macro.

@@ -42,6 +42,17 @@ func TestContradicts(t *testing.T) {
 	}
 }
 
+func TestContradictsGo(t *testing.T) {
+	const text = "package a\nvar x = f()\nfunc f() int {\n\tdefer g(1)\n}\nfunc g(int) {}\n"
+	defined := map[definition]bool{{2, 0, "init"}: true, {3, 0, "f"}: true, {4, 0, "deferwrap1"}: true, {6, 0, "renamed"}: true}
+	if contradicts("a.go", []byte(text), defined) {
+		t.Error("the unchanged file contradicts")
+	}
+	if !contradicts("a.go", []byte(strings.Replace(text, "}\n", "\tg(2)\n}\n", 1)), defined) {
+		t.Error("a line before the last function goes unnoticed")
+	}
+}
+
 func FuzzContradicts(f *testing.F) {
 	f.Add("int f(void) {}\n", "pkg.(*T[int]).f", uint32(1), uint32(5))
 	f.Fuzz(func(_ *testing.T, text, name string, line, column uint32) {

@@ -7,7 +7,9 @@ import (
 	"crypto/sha1"
 	"crypto/sha256"
 	"io"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"symkeep/internal/catalog"
@@ -63,6 +65,14 @@ func (c *collector) evidence(f *File, s functions.SourceFile) string {
 	return "elsewhere "
 }
 
+// hasNamedRoot reports whether a root other than the one for all relative names says where a source file is.
+func (c *collector) hasNamedRoot(name string) bool {
+	return slices.ContainsFunc(c.roots, func(r SourceRoot) bool {
+		_, fits := r.cut(name)
+		return fits && r.From != "."
+	})
+}
+
 // rooted reports whether a root says where a source file is.
 func (c *collector) rooted(name string) bool {
 	_, found, _ := c.mapped(name)
@@ -86,10 +96,7 @@ func (c *collector) local(name string) (string, bool) {
 func (c *collector) mapped(name string) (path string, rooted, ok bool) {
 	best, at := -1, ""
 	for i, r := range c.roots {
-		rest, ok := below(name, r.From)
-		if from := symid.CleanSource(r.From); !ok && from != "/" {
-			rest, ok = below(symid.CleanSource(name), from)
-		}
+		rest, ok := r.cut(name)
 		if ok && (best < 0 || len(r.From) > len(c.roots[best].From)) {
 			best, at = i, rest
 		}
@@ -99,6 +106,15 @@ func (c *collector) mapped(name string) (path string, rooted, ok bool) {
 	}
 	// filepath.Join would take .. behind a symbolic link for the folder that holds the link.
 	return strings.TrimSuffix(c.roots[best].To+"/"+at, "/"), true, true
+}
+
+// cut returns the part of a name that follows r.From.
+func (r SourceRoot) cut(name string) (rest string, ok bool) {
+	rest, ok = below(name, r.From)
+	if from := symid.CleanSource(r.From); !ok && from != "/" {
+		return below(symid.CleanSource(name), from)
+	}
+	return rest, ok
 }
 
 // below returns what of name follows the folder from. Names may be those of Windows, which ignores letter case.
@@ -132,6 +148,16 @@ func (f *File) text() ([]byte, error) {
 		err = ErrChanged
 	}
 	return text, err
+}
+
+// readText returns the contents of a regular file that is not too large for a source file, or nil.
+func readText(local string) []byte {
+	fi, err := os.Stat(local)
+	if err != nil || !localpath.IsFile(fi) || fi.Size() > catalog.MaxSourceFile {
+		return nil
+	}
+	text, _ := os.ReadFile(local) // an unreadable file matches nothing
+	return text
 }
 
 // admit hashes the text of a source file, unless it is none to be taken. sum is the checksum of what

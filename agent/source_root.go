@@ -54,7 +54,7 @@ func (c *collector) findRoot(files []File) (*SourceRoot, error) {
 		trial := newCollector(c.ctx, files, append([]SourceRoot{root}, c.roots...))
 		err := trial.collectAll(files)
 		if err == nil {
-			err = trial.dropEdited()
+			err = trial.verify()
 		}
 		trial.common.Close()
 		if err != nil {
@@ -143,7 +143,7 @@ func prefixToReplace(name, dir string) (prefix string, found bool) {
 		fi, err := os.Stat(dir + "/" + strings.ReplaceAll(rest, `\`, "/"))
 		return err == nil && localpath.IsFile(fi)
 	}
-	if _, isRelative := below(name, "."); isRelative && exists(name) {
+	if isRelative(name) && exists(name) {
 		return ".", true
 	}
 	for i, char := range name {

@@ -33,7 +33,7 @@ func TestSuggestedSourceRoot(t *testing.T) {
 		{"in a subdirectory", "/src", "work/my code/tiny.c", tinyOne, "/src", "work/my code"},
 		{"beside the binary", "/src", "out/tiny.c", tinyOne, "/src", "out"},
 		{"in a parent", "/src", "tiny.c", tinyOne, "/src", ""},
-		{"relative", "./ab", "work/ab/tiny.c", tinyOne, ".", "work"},
+		{"relative", "./ab", "work/src/ab/tiny.c", tinyOne, ".", "work/src"},
 		{"of Windows", `C:\s`, "work/tiny.c", tinyOne, `C:\s`, "work"},
 		{"another file with that name", "/src", "work/tiny.c", "int unrelated;\n", "", ""},
 		{"a place for credentials", "/src", "work/.ssh/tiny.c", tinyOne, "", ""},

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -65,7 +66,7 @@ func addSources(ctx context.Context, files []File, from *Sources, dir *extract.D
 	if err := c.searchArchives(files, dir); err != nil {
 		return nil, nil, err
 	}
-	if err := c.dropEdited(); err != nil {
+	if err := c.verify(); err != nil {
 		return nil, nil, err
 	}
 	for _, w := range c.wishes {
@@ -124,6 +125,15 @@ type collector struct {
 	unchecked   map[string]uncheckedSource // by path of symid.CleanSource
 	withoutSums []*File                    // the binaries that name source files without a checksum
 
+	relative     map[string]*relativeFile // by path of symid.CleanSource
+	withRelative []*File                  // the binaries that name relative paths
+	relativeDirs func() []string          // against which those are resolved
+
+	goMachine     *goMachine
+	byDebugID     map[string][]*File // those that are pushed
+	goVersions    map[string]string  // goModule.version, by path of symid.CleanSource
+	mixedVersions map[string]bool    // by the same
+
 	wishes    map[string]*wish // to look for in archives, by path of symid.CleanSource
 	wishBytes int              // of their names
 	replaced  map[string]bool  // ignored files of archives, by path, that became source files
@@ -134,8 +144,14 @@ func newCollector(ctx context.Context, files []File, roots []SourceRoot) *collec
 	c := &collector{
 		ctx: ctx, roots: roots, byKey: map[symid.IndexKey]*File{}, taken: map[string]bool{}, edited: map[string]bool{}, own: map[string]bool{},
 		wishes: map[string]*wish{}, replaced: map[string]bool{}, unchecked: map[string]uncheckedSource{},
+		relative: map[string]*relativeFile{}, goMachine: newGoMachine(ctx), byDebugID: map[string][]*File{},
+		goVersions: map[string]string{}, mixedVersions: map[string]bool{},
 	}
+	c.relativeDirs = sync.OnceValue(func() []string { return slices.Compact([]string{realPath("."), checkoutRoot()}) })
 	for i := range files {
+		if id := debugIDOf(&files[i]); id != "" && files[i].Local != "" {
+			c.byDebugID[id] = append(c.byDebugID[id], &files[i])
+		}
 		for _, k := range files[i].Identity.Keys {
 			c.byKey[k.Key.Index()] = &files[i]
 		}
@@ -157,6 +173,9 @@ const (
 	notFound reason = iota
 	notPacked
 	foreign
+	noGoModule
+	mixed
+	unconfirmed
 	changed
 	moved
 	unfit
@@ -164,7 +183,7 @@ const (
 	tooMuch
 )
 
-var reasons = [...]reason{notFound, notPacked, foreign, changed, moved, unfit, confidential, tooMuch}
+var reasons = [...]reason{notFound, notPacked, foreign, noGoModule, mixed, unconfirmed, changed, moved, unfit, confidential, tooMuch}
 
 // String follows a number of files.
 func (r reason) String() string {
@@ -175,6 +194,12 @@ func (r reason) String() string {
 		return "not in the archives"
 	case foreign:
 		return "compiled on another machine"
+	case noGoModule:
+		return "from a Go module or toolchain that is not on this machine in the recorded version"
+	case mixed:
+		return "needed in different versions by several Go binaries"
+	case unconfirmed:
+		return "with relative paths that may belong to another source tree (confirm them with --source-root)"
 	case changed:
 		return "modified since compilation (checksum mismatch)"
 	case moved:
@@ -256,10 +281,19 @@ func (c *collector) collect(f *File) error {
 	if f.Ignored || f.Local == "" {
 		return nil
 	}
-	lacksSums := false
+	lacksSums, hasRelative := false, false
+	goBuild := sync.OnceValue(func() *goBuild { return c.goBuildOf(f) })
 	visit := func(s functions.SourceFile) error {
 		lacksSums = lacksSums || s.Sum == ""
+		hasRelative = hasRelative || isRelative(s.Path)
+		named := namedFile{SourceFile: s}
+		if mayBeTrimmed(s.Path) && goBuild() != nil && !c.hasNamedRoot(s.Path) {
+			named.inGoBinary, named.goSource = true, goBuild().sourceOf(s.Path)
+		}
 		key := c.evidence(f, s) + s.Path + "\x00" + s.Sum
+		if named.goSource.goModule != nil {
+			key += "\x00" + named.goSource.version
+		}
 		if f.buildSystem { // the product may need the same file, which is then missing after all
 			key += "\x00optional"
 		}
@@ -269,7 +303,7 @@ func (c *collector) collect(f *File) error {
 		if err := c.ctx.Err(); err != nil {
 			return context.Cause(c.ctx)
 		}
-		c.take(f, s)
+		c.take(f, named)
 		return nil
 	}
 	err := c.readDebugInfo(f, func(r *io.SectionReader, common *validate.Common) error {
@@ -278,7 +312,38 @@ func (c *collector) collect(f *File) error {
 	if lacksSums {
 		c.withoutSums = append(c.withoutSums, f)
 	}
+	if hasRelative {
+		c.withRelative = append(c.withRelative, f)
+	}
 	return err
+}
+
+// verify decides on the files that only a comparison with all binaries can confirm or rule out.
+func (c *collector) verify() error {
+	c.dropMixedVersions()
+	defined, err := c.readDefinitions()
+	if err != nil {
+		return err
+	}
+	if err := c.takeRelative(defined); err != nil {
+		return err
+	}
+	c.dropEdited(defined)
+	return nil
+}
+
+// drop removes the files without a checksum for which isWrong returns true.
+func (c *collector) drop(why reason, isWrong func(File) bool) {
+	c.files = slices.DeleteFunc(c.files, func(f File) bool {
+		u, isUnchecked := c.unchecked[f.Source]
+		if !isUnchecked || !isWrong(f) {
+			return false
+		}
+		c.left[why].Add(u.name)
+		c.bytes -= f.Size
+		delete(c.unchecked, f.Source)
+		return true
+	})
 }
 
 // readDebugInfo calls read with the contents of f, and with its dwz file or nil.
@@ -313,34 +378,79 @@ func (c *collector) sharedBy(f *File) *File {
 	return nil
 }
 
+// A namedFile is a source file that a binary names.
+type namedFile struct {
+	functions.SourceFile
+	inGoBinary bool
+	goSource   goSource // has no module unless Go has trimmed the path
+}
+
 // take takes a source file that f names from this machine if that is permitted, or else notes
 // that it has to come from an archive.
-func (c *collector) take(f *File, s functions.SourceFile) {
+func (c *collector) take(f *File, named namedFile) {
+	s, module := named.SourceFile, named.goSource.goModule
 	source := symid.CleanSource(s.Path)
-	isOwn := !f.buildSystem && !validate.IsToolchainSource(s) && !isInstalledHeader(source)
+	isOwn := !f.buildSystem && !validate.IsToolchainSource(s) && !isInstalledHeader(source) && (module == nil || module.own)
 	if isOwn && len(c.own) < catalog.MaxSourceFiles {
 		c.own[source] = true
+	}
+	if module != nil {
+		c.noteGoVersion(source, module.version)
 	}
 	if c.taken[source] || c.edited[source] && s.Sum == "" {
 		return
 	}
-	why, permitted := c.permit(f, s)
-	src := File{Path: validate.SourcePath(source), Source: source, Explicit: true, Identity: validate.SourceIdentity}
-	if permitted {
-		if why, permitted = c.read(&src, s, f); why == changed {
-			c.edited[source] = true
-		}
-	} else if _, here := c.local(s.Path); why == foreign && !here {
-		why = notFound
+	local, why := c.locate(f, named)
+	taken := false
+	if local != "" {
+		why, taken = c.takeLocal(f, s, local)
 	}
-	if !permitted {
-		c.wish(f, source, s, why)
+	if taken {
 		return
 	}
+	c.wish(f, source, s, why)
+	if module == nil && isRelative(s.Path) && !c.rooted(s.Path) {
+		c.noteRelative(f, source, s, named.inGoBinary)
+	}
+}
+
+// locate returns the real path of the local file that may be taken for a source file of f, or else the reason why there is none.
+func (c *collector) locate(f *File, named namedFile) (local string, why reason) {
+	if src := named.goSource; src.goModule != nil && f.outer == nil {
+		switch local = realFile(src.dir(), src.rest); {
+		case local != "":
+			return local, 0
+		case c.rooted(named.Path):
+		case src.dir() == "" && !src.own:
+			return "", noGoModule
+		default:
+			return "", notFound
+		}
+	}
+	why, permitted := c.permit(f, named.SourceFile)
+	local, here := c.local(named.Path)
+	switch {
+	case !here && (permitted || why == foreign):
+		return "", notFound
+	case !permitted:
+		return "", why
+	}
+	return local, 0
+}
+
+// takeLocal takes a local file as a source file of a binary. The reason is of use without ok only.
+func (c *collector) takeLocal(binary *File, s functions.SourceFile, local string) (why reason, ok bool) {
+	source := symid.CleanSource(s.Path)
+	src := File{Path: validate.SourcePath(source), Source: source, Local: local, Explicit: true, Identity: validate.SourceIdentity}
+	if why, ok = c.read(&src, s, binary); !ok {
+		c.edited[source] = c.edited[source] || why == changed
+		return why, false
+	}
 	if s.Sum == "" {
-		c.unchecked[source] = uncheckedSource{name: s.Path, old: !src.ModTime.After(f.onDisk().ModTime)}
+		c.unchecked[source] = uncheckedSource{name: s.Path, old: !src.ModTime.After(binary.onDisk().ModTime)}
 	}
 	c.add(src)
+	return 0, true
 }
 
 // add adds a source file to the package.
@@ -351,11 +461,8 @@ func (c *collector) add(f File) {
 	c.bytes += f.Size
 }
 
-// read finds a source file of a binary on this machine and reads it. The reason is of use without ok only.
+// read reads a source file of a binary from f.Local. The reason is of use without ok only.
 func (c *collector) read(f *File, s functions.SourceFile, binary *File) (why reason, ok bool) {
-	if f.Local, ok = c.local(s.Path); !ok {
-		return notFound, false
-	}
 	fi, err := os.Stat(f.Local)
 	switch {
 	case err != nil:

@@ -18,7 +18,8 @@ const sourcesHelp = "Use --sources to upload the source files referenced by the 
 	"your source files is found, the symbols are still pushed, but the exit status is 1.\n\n" +
 	"If the sources are not at the paths recorded in the debug info, use --source-root FROM=TO to read\n" +
 	"paths under FROM from TO instead. For example, you need this after building with\n" +
-	"-ffile-prefix-map=TO=FROM. To map relative paths, use a dot as FROM."
+	"-ffile-prefix-map=TO=FROM. Relative paths and those of Go's -trimpath are usually found without it.\n" +
+	"To map all relative paths, use a dot as FROM."
 
 const sourceIndexHelp = "WinDbg and Visual Studio need --source-index to download source files. This flag adds source URLs\n" +
 	"to the uploaded copy of each native PDB, without changing its ID or your local file. The URLs\n" +

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"symkeep/docs"
 )
 
@@ -79,6 +81,47 @@ func TestFirmwareRecipe(t *testing.T) {
 	if out := followRecipe(t, n, dir, debug); !strings.Contains(out, `host(4, "booted\n")`) {
 		t.Errorf("gdb doesn't show the source code:\n%s", out)
 	}
+}
+
+// TestFirmwareFaults has code in flash memory, and code that the firmware copies to a lower address.
+func TestFirmwareFaults(t *testing.T) {
+	t.Parallel()
+	need(t, "arm-none-eabi-gcc")
+	dir, n := t.TempDir(), newCluster(t, 1, nil).nodes[0]
+	write(t, filepath.Join(dir, "main.c"), `__attribute__((section(".itcm"), noinline)) void fast(volatile int *p) { *p = 1; }
+		void reset(void) { fast(0); for (;;); }`)
+	write(t, filepath.Join(dir, "firmware.ld"), `ENTRY(reset)
+		MEMORY { ITCM (rx) : ORIGIN = 0x400, LENGTH = 8K  FLASH (rx) : ORIGIN = 0x60000000, LENGTH = 64K }
+		SECTIONS { .text : { *(.text*) } >FLASH .note.gnu.build-id : { *(.note.gnu.build-id) } >FLASH .itcm : { *(.itcm) } >ITCM AT>FLASH }`)
+	followRecipe(t, n, dir, recipeBlocks(t, "Firmware")[1])
+
+	const report = "<err> os: ***** BUS FAULT *****\n<err> os: r14/lr:  0x60000003\n<err> os: Faulting instruction address (r15/pc): 0x00000400\n"
+	write(t, filepath.Join(dir, "serial.log"), report)
+	for _, tt := range []struct {
+		input, want string
+		code        int
+	}{
+		{"0x60000001", "reset at ", 0}, {filepath.Join(dir, "serial.log"), "fast at ", 0},
+		{"0x400 0x70000000", "0x70000000 is outside firmware.elf", 1}, {"0x70000000", "the code of firmware.elf is at 0x400-", 1},
+	} {
+		r := symkeep(t, append(strings.Fields("symbolicate --product device --version 1 --server "+n.url()), strings.Fields(tt.input)...)...)
+		if r.code != tt.code || !strings.Contains(r.stdout, tt.want) {
+			t.Errorf("%s: exit %d, want %d and %q:\n%s%s", tt.input, r.code, tt.code, tt.want, r.stdout, r.stderr)
+		}
+	}
+
+	tab := browse(t)
+	paste := func(text string) {
+		tab.do("paste", chromedp.Navigate(n.url()+"/ui/find"), chromedp.WaitVisible("#text"), chromedp.SendKeys("#text", text), chromedp.Click(`//button[.="Find"]`))
+	}
+	for text, want := range map[string]string{"0x60000000": "reset", "0x0000000060000000": "reset", report: "fast", "0x400 0x70000000": "is outside firmware.elf"} {
+		paste(text)
+		tab.do("choose the version", chromedp.WaitVisible(".choice input[name=product]"), chromedp.SendKeys(".choice input[name=product]", "device"),
+			chromedp.SendKeys(".choice input[name=version]", "1"), chromedp.Click(".choice button"), shows("#stacks", want))
+		tab.take("firmware-" + strings.Fields(want)[0] + ".png")
+	}
+	paste("goroutine 1 [running]:\nmain.main()\n example.org/svc/main.go:12 +0x1d\n")
+	tab.do("read the explanation", shows("main", "already symbolicated"))
 }
 
 // Each module consists of two objects, so the second one's offsets are only in its relocations.

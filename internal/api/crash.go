@@ -91,6 +91,8 @@ type CrashModule struct {
 	Anchor Hex `json:"anchor,omitempty"`
 	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
 	Managed bool `json:"managed,omitempty"`
+	// Absolute says that the offsets of its frames are addresses that the linker has assigned, as in firmware. They are also Linked.
+	Absolute bool `json:"absolute,omitempty"`
 	// Unloaded says that the process had unloaded it before the dump, so its frames are guesses.
 	Unloaded bool `json:"unloaded,omitempty"`
 	// CodeStart and CodeEnd are the offsets between which all its executable memory lies. Both are 0 if the dump does not tell.

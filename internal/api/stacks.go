@@ -23,6 +23,18 @@ type Stacks struct {
 	Pending bool `json:"pending,omitempty"`
 }
 
+// FirstOutside returns the first frame that is Outside and no guess, or nil. Such a frame makes the result an error.
+func (s *Stacks) FirstOutside() *Frame {
+	for _, t := range s.Threads {
+		for i := range t.Frames {
+			if f := &t.Frames[i]; f.Outside && f.Guess == "" {
+				return f
+			}
+		}
+	}
+	return nil
+}
+
 // A CrashingThread repeats the thread that crashed.
 type CrashingThread struct {
 	Index int `json:"threads_index"` // its position in the list of threads
@@ -73,8 +85,10 @@ type Frame struct {
 	// Export is the exported function that contains a frame without a Function. The command finds it in a library of its machine, so
 	// no signature uses it.
 	Export string `json:"export,omitempty"`
-	// Problem says why a frame that counts from a function has no line, although its module has lines.
+	// Problem says why a frame has no line, although its module has lines.
 	Problem string `json:"problem,omitempty"`
+	// Outside says that the build that was selected for a crash without IDs has no code at the address. Problem has the details.
+	Outside bool `json:"outside,omitempty"`
 	// Guess says why the frame may not be in the stack, or may not be called by the next frame.
 	Guess string `json:"guess,omitempty"`
 	// Other is the innermost place if the address has the other meaning of CrashFrame.Either. It is nil if both agree.

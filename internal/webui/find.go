@@ -232,7 +232,7 @@ func withoutModules(keys []api.KeyAnswer, modules []api.CrashModule) []api.KeyAn
 
 // errNoKey is the error about a text without a key or a frame.
 var errNoKey = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "the text contains no symbol file name, ID or URL, and no stack frame " +
-	"such as app.dll+0x1234. Supported stack trace formats include Apple, Android, sanitizers, glibc, WinDbg and Visual Studio"}
+	"such as app.dll+0x1234. Supported stack trace formats include Apple, Android, sanitizers, glibc, WinDbg, Visual Studio, Zephyr and ESP-IDF"}
 
 // maxQueryText bounds a text in the address, in bytes. A longer text is treated as a log.
 const maxQueryText = 1000

@@ -168,10 +168,13 @@ func (b buildChoice) apply(c api.Crash) api.Crash {
 	return c
 }
 
-// hasPlainOffsets reports whether a crash consists of lines such as app.dll+0x1234.
+// hasPlainOffsets reports whether a crash consists of lines such as app.dll+0x1234, or of bare addresses.
 func hasPlainOffsets(c *api.Crash) bool {
 	return c.System.OS == "" && !slices.ContainsFunc(c.Threads, func(t api.CrashThread) bool {
-		return slices.ContainsFunc(t.Frames, func(f api.CrashFrame) bool { return f.Linked || f.Return && !f.Either })
+		return slices.ContainsFunc(t.Frames, func(f api.CrashFrame) bool {
+			isAbsolute := f.Module >= 0 && f.Module < len(c.Modules) && c.Modules[f.Module].Absolute
+			return f.Linked && !isAbsolute || f.Return && (isAbsolute || !f.Either)
+		})
 	})
 }
 

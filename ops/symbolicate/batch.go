@@ -192,7 +192,7 @@ func (b *batch) record(name string, stacks *api.Stacks, err error) error {
 	}
 	b.groups.Add(name, stacks)
 	b.crashes.Add(1)
-	b.incomplete = b.incomplete || !isComplete(stacks.Modules)
+	b.incomplete = b.incomplete || !isResolved(stacks)
 	return nil
 }
 

@@ -39,7 +39,9 @@ func Command(env ops.Env) *cobra.Command {
 			"collapsed.\n\n" +
 			"FILE can be a minidump, an ELF core dump, a crash report, a Windows event, or a list of offsets\n" +
 			"such as app.dll+0x1234. Stack traces from debuggers, sanitizers, glibc, systemd and .NET also\n" +
-			"work. Files can be compressed or inside archives. Use - to read standard input.\n\n" +
+			"work, as do fault reports from Zephyr and ESP-IDF. Files can be compressed or inside archives.\n" +
+			"Use - to read standard input. Instead of a file, you can pass firmware addresses such as\n" +
+			"0x08000068.\n\n" +
 			"The file is read locally. The server receives only the module list and the code and stack\n" +
 			"addresses found in registers and stack memory. Other stack data, environment variables, arguments\n" +
 			"and crash messages are not sent. If a library is available locally but not in the cluster, the\n" +
@@ -51,11 +53,13 @@ func Command(env ops.Env) *cobra.Command {
 			"functions with identical code. In JSON output, `certain` is true if a stack trace is complete and\n" +
 			"has none of these marks.\n\n" +
 			"The exit status is 0 if all modules in the stack traces have symbols. System modules are ignored\n" +
-			"unless no module has symbols at all. The status is 1 if symbols are missing or a file is\n" +
-			"unreadable, and 4 if a retry may help, for example because the cluster has no leader.",
+			"unless no module has symbols at all. The status is 1 if symbols are missing, an address is\n" +
+			"outside its binary or a file is unreadable, and 4 if a retry may help, for example because the\n" +
+			"cluster has no leader.",
 		Example: "  symkeep symbolicate crash.dmp\n" +
 			"  symkeep symbolicate dumps/ monday.zip\n" +
 			"  symkeep symbolicate core.1234 --json\n" +
+			"  symkeep symbolicate 0x08000068 --product sensor --version 2.0\n" +
 			"  ./app 2>&1 | symkeep symbolicate - --product app --version 1.2.3",
 		Args: ops.Args(1, -1, "crash dumps, crash reports, archives or directories, or - for standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -141,7 +145,7 @@ func (o *options) runSingle(ctx context.Context, crash api.Crash) error {
 	} else {
 		err = o.writeSingle(crash.Trace, stacks)
 	}
-	return cmp.Or(err, o.exit(isComplete(stacks.Modules), stacks.Behind))
+	return cmp.Or(err, o.exit(isResolved(stacks), stacks.Behind))
 }
 
 // exit returns the error with the exit status.
@@ -229,6 +233,9 @@ func rejectionOf(err error) *api.Error {
 
 // isEnough reports whether another node would have no better answer.
 func isEnough(s api.Stacks) bool { return s.Behind == "" || s.Pending || isComplete(s.Modules) }
+
+// isResolved reports whether the exit status for a crash is 0.
+func isResolved(s *api.Stacks) bool { return isComplete(s.Modules) && s.FirstOutside() == nil }
 
 // isComplete reports whether some module has symbols, and only modules of the system lack them.
 func isComplete(modules []api.StackModule) bool {

@@ -5,15 +5,20 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"symkeep/internal/crash/inputs"
+	"symkeep/internal/crash/texts"
 	"symkeep/internal/sys/localpath"
 	"symkeep/ops"
 )
 
 // runArguments prints the crashes in the files that the arguments name. A dash is standard input.
 func (o *options) runArguments(ctx context.Context, args []string) error {
+	if text := strings.Join(args, " "); texts.IsAddressList(text) && !slices.ContainsFunc(args, exists) {
+		return o.runAddresses(ctx, text)
+	}
 	var paths []string
 	var piped []inputs.File
 	single := len(args) == 1
@@ -40,4 +45,19 @@ func (o *options) runArguments(ctx context.Context, args []string) error {
 		return ops.Usage("%s: %v", files[0].Name, files[0].Err)
 	}
 	return o.runFiles(ctx, files, single)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// runAddresses prints the functions at addresses that were passed as arguments.
+func (o *options) runAddresses(ctx context.Context, text string) error {
+	crash, err := texts.CrashFromText("the arguments", []byte(text), texts.Offsets(o.returnAddresses))
+	if err != nil {
+		return err
+	}
+	crash.Product, crash.Version, crash.Context = o.product, o.version, o.context
+	return o.runSingle(ctx, crash)
 }

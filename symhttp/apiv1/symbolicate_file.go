@@ -146,13 +146,14 @@ func (u *crashUpload) answer() (api.FileStacks, error) {
 func (u *crashUpload) answerFile(ctx context.Context, name string, c dumps.Content) (out api.FileStacks, err error) {
 	f := u.request
 	noCrash := errmsg.New(catalog.ErrInvalid, c.CrashRemedy, "%s: %s", name, c.NoCrash)
-	if c.NoCrash != "" && !c.Other {
+	isOther := c.Other && !c.IsGo // a Go traceback is skipped among many files, but has its own explanation
+	if c.NoCrash != "" && !isOther {
 		out.NoStacks = errmsg.Line(noCrash)
 	}
 	switch isEmpty := c.Crash == nil && c.Keys == nil; {
-	case isEmpty && c.Other && c.NoKeys != "":
+	case isEmpty && isOther && c.NoKeys != "":
 		return out, errmsg.New(catalog.ErrInvalid, c.KeysRemedy, "%s", c.NoKeys)
-	case isEmpty && (c.Other || !f.Find):
+	case isEmpty && (isOther || !f.Find):
 		return out, noCrash
 	}
 	if c.Keys != nil {

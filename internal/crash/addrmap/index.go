@@ -18,7 +18,7 @@ import (
 
 // Version is the version of the format. It also changes if the same file would give a better index, so a cache of indexes has
 // it in their names.
-const Version = 11
+const Version = 12
 
 // ErrDamaged is wrapped by the errors about the content of an index. The caller should delete the index and build it again.
 var ErrDamaged = errors.New("corrupt index")

@@ -25,6 +25,7 @@ type Content struct {
 	NoCrash string     `json:"no_crash,omitempty"` // without the name of the file
 	Other   bool       `json:"other,omitempty"`    // the error wraps ErrNoFrames or ErrLongText
 	TooLong bool       `json:"too_long,omitempty"` // the error wraps ErrLongText
+	IsGo    bool       `json:"is_go,omitempty"`    // the error wraps ErrGoTraceback
 	Keys    *Subject   `json:"keys,omitempty"`
 	NoKeys  string     `json:"no_keys,omitempty"`
 
@@ -36,7 +37,8 @@ type Content struct {
 func Unread(err error) Content {
 	tooLong := errors.Is(err, ErrLongText)
 	other := tooLong || errors.Is(err, texts.ErrNoFrames)
-	return Content{NoCrash: api.WithoutFile(err).Error(), CrashRemedy: errmsg.RemedyOf(err), Other: other, TooLong: tooLong}
+	isGo := errors.Is(err, texts.ErrGoTraceback)
+	return Content{NoCrash: api.WithoutFile(err).Error(), CrashRemedy: errmsg.RemedyOf(err), Other: other, TooLong: tooLong, IsGo: isGo}
 }
 
 // WhySkipped says why a file of another kind was skipped. It has a remedy only if the file may contain a crash after all.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-const outsideFixed = "crash: absolute addresses are resolved only between 64 KiB and 1 GiB: for firmware or a kernel, load its ELF file in gdb " +
-	"and repeat the backtrace; for a process, add the output of `info files` from the same gdb session"
+const outsideFixed = "crash: addresses in a gdb backtrace are resolved only between 64 KiB and 1 GiB: for firmware or a kernel, pass only the " +
+	"addresses, such as 0x00000120; for a process, add the output of `info files` from the same gdb session"
 
 var _ = addSamples(map[string]sample{
 	"gdb without a library": {"#0  0x00007f0000001234 in ?? ()\n#1  0x0000000000401334 in ?? ()\n", "\n*[0 ] +0x7f0000001234 unnamed-program+0x401334:L:R:G"},

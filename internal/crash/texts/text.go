@@ -3,6 +3,7 @@ package texts
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -29,7 +30,7 @@ const (
 // ErrNoFrames is the error about a text that is no crash.
 var ErrNoFrames = errmsg.New(nil, remedy.Say("use a minidump, an ELF core dump, an Apple crash report (.ips or "+
 	".crash), an Android tombstone or similar crash report, a stack trace (from a debugger, a sanitizer, "+
-	"glibc, systemd or .NET), or lines such as app.dll+0x1234"), "no stack frame found")
+	"glibc, systemd or .NET), a fault report from Zephyr or ESP-IDF, or lines such as app.dll+0x1234 or 0x08000068"), "no stack frame found")
 
 // CrashFromText returns the stacks in a crash report or log, which may have been pasted from a chat or a web page. name is for
 // errors. If the text is no crash at all, the error wraps ErrNoFrames.
@@ -57,10 +58,14 @@ func parseCrash(data []byte, offsets Offsets) (api.Crash, error) {
 		return api.Crash{}, errmsg.New(nil, remedy.Say("pass only the part that contains the crash"), "the text is larger than 64 MiB")
 	}
 	plain := paste.PlainText(data)
-	if lacksFrames(plain, offsets) {
-		return api.Crash{}, ErrNoFrames
+	c, err := api.Crash{}, ErrNoFrames
+	if !lacksFrames(plain, offsets) {
+		c, err = parsePlain(pasted{raw: string(paste.AsUTF8(data)), plain: plain}, offsets)
 	}
-	return parsePlain(pasted{raw: string(paste.AsUTF8(data)), plain: plain}, offsets)
+	if errors.Is(err, ErrNoFrames) && isGoTraceback(plain) {
+		return c, ErrGoTraceback
+	}
+	return c, err
 }
 
 func parsePlain(p pasted, offsets Offsets) (api.Crash, error) {

@@ -136,7 +136,7 @@ func (t *crashText) endProcess() {
 		case isFixed(f.Offset):
 			f.Module, f.Linked = t.moduleIndex(elfModule(cmp.Or(at.path, m.program, api.UnnamedProgram), ""), 0, 0), true
 		case bareMetal && f.Offset > 0:
-			t.lacks("absolute addresses are resolved only between 64 KiB and 1 GiB", outsideFixedAdvice)
+			t.lacks("addresses in a gdb backtrace are resolved only between 64 KiB and 1 GiB", outsideFixedAdvice)
 		case f.Offset >= endOfFixed && loaded.IsVendorModule(at.path):
 			t.note(noBase + ": " + at.advice)
 		case f.Offset >= endOfFixed:
@@ -149,8 +149,8 @@ func (t *crashText) endProcess() {
 	t.memory = memory{}
 }
 
-const outsideFixedAdvice = "for firmware or a kernel, load its ELF file in gdb " +
-	"and repeat the backtrace; for a process, add the output of `info files` from the same gdb session"
+const outsideFixedAdvice = "for firmware or a kernel, pass only the addresses, " +
+	"such as 0x00000120; for a process, add the output of `info files` from the same gdb session"
 
 // mayBeBareMetal reports whether the waiting frames may be from gdb's backtrace of firmware or a kernel, which have no memory map.
 func (t *crashText) mayBeBareMetal() bool {

@@ -15,7 +15,10 @@ import (
 const linesAfter = 8
 
 // needsWholeText recognizes the forms whose frames make sense only with distant lines, or have no marks.
-var needsWholeText = containsAny(`imageOffset`, `callStackRootFrames`, "Crashed: ", "Fatal Exception: ", "Sig[", "EventType=", "sysTid=", " prio=")
+func needsWholeText(text string) bool { return hasWholeTextMark(text) || IsAddressList(text) }
+
+var hasWholeTextMark = containsAny(`imageOffset`, `callStackRootFrames`, "Crashed: ", "Fatal Exception: ", "Sig[", "EventType=", "sysTid=", " prio=",
+	"ZEPHYR FATAL ERROR", "mepc: ", " VADDR ", "Faulting instruction address")
 
 // lacksFrames reports whether a plain text is certainly no crash. It is much faster than parsePlain, or else reports false.
 func lacksFrames(plain string, offsets Offsets) bool {

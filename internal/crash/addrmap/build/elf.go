@@ -55,13 +55,19 @@ func elfCodeRanges(f *elf.File, base uint64) (ranges []symfile.Range) {
 	return ranges
 }
 
-// elfBase returns the address of the first PT_LOAD segment.
-func elfBase(f *elf.File) uint64 {
-	const load = 1
+// elfBase returns the address of the first PT_LOAD segment. Firmware orders its segments by their place in flash memory, and may copy
+// code to a lower address, which is then the base.
+func elfBase(f *elf.File) (base uint64) {
+	const load, executable = 1, 1
+	isFirst := true
 	for _, s := range f.Segments {
-		if s.Type == load {
-			return s.Addr
+		if s.Type != load {
+			continue
+		}
+		isLowerCode := s.Flags&executable != 0 && s.MemSize > 0 && s.Addr < base
+		if isFirst || isLowerCode {
+			base, isFirst = s.Addr, false
 		}
 	}
-	return 0
+	return base
 }

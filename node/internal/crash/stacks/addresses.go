@@ -1,7 +1,10 @@
 package stacks
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -10,6 +13,8 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
+	"symkeep/internal/sys/lazyre"
+	findings "symkeep/internal/validate"
 	"symkeep/raftfsm/view"
 )
 
@@ -67,90 +72,124 @@ const (
 	maxPrograms      = 32
 )
 
-// nameProgram gives api.UnnamedProgram the name of the only program of the product and version that has code at most of its addresses.
+// nameProgram gives api.UnnamedProgram the name of the only program of the product and version that has code at its addresses.
 // Otherwise it sets the problem.
 func (j *job) nameProgram(ctx context.Context, m *module, index int) error {
 	const unnamed = "the stack trace contains addresses but no executable name, and "
-	programs, whole, err := j.programs()
+	programs, err := j.programs()
 	if err != nil {
 		return err
 	}
-	var fit, atZero []string
-	for _, p := range programs {
+	var fit, atZero []api.ModuleBuild
+	var elsewhere string // where the first program has its code instead
+	for _, p := range programs.builds {
 		files, err := j.Open(ctx, p.keys)
 		if err != nil {
 			return err
 		}
-		switch name := path.Base(p.first.File.Path); {
+		switch {
 		case !j.covers(files, index):
-		case files.Base() == 0: // as in every position-independent executable
-			atZero = append(atZero, name)
+			if elsewhere == "" && hasFixedAddresses(files) {
+				elsewhere = fmt.Sprintf(": the code of %s is at %s", p.first.File.Path, describeCode(files, files.Base()))
+			}
+		case files.Base() == 0 && !(m.Absolute && hasFixedAddresses(files)): // as in every position-independent executable
+			atZero = append(atZero, p.first)
 		default:
-			fit = append(fit, name)
+			fit = append(fit, p.first)
 		}
 		files.Close()
 	}
-	choose := func(why string) {
-		m.parts = api.Advisory{Text: unnamed + why, Remedy: remedy.NameProgram.With(api.UnnamedProgram)}
+	if m.Absolute && len(fit) > 0 {
+		fit = append(fit, atZero...)
+	}
+	advise := func(why string, r remedy.Remedy) {
+		m.parts = api.Advisory{Text: unnamed + why, Remedy: r}
 		m.Problem = m.parts.Line()
 	}
+	choose := remedy.NameProgram.With(api.UnnamedProgram)
 	switch {
 	case j.crash.Product+j.crash.Version == "":
 		m.Problem = unnamed + "no product or version was specified"
-	case !whole:
-		choose("the selected version contains too many files to search")
+	case programs.tooMany:
+		advise("the selected version contains too many files to search", choose)
 	case len(fit) == 0 && len(atZero) > 0:
-		choose(atZero[0] + " contains them only if it runs at address 0, as firmware may")
+		advise(path.Base(atZero[0].File.Path)+" contains them only if it runs at address 0, as firmware may", choose)
+	case len(fit) == 0 && programs.withoutID != "":
+		advise(programs.withoutID+" cannot be searched without a build ID", remedy.Say("link it with a build ID, as in the manual's firmware recipe"))
+	case programs.packages == 0:
+		m.Problem = unnamed + fmt.Sprintf("no good package matches %q", strings.TrimSpace(j.crash.Product+" "+j.crash.Version))
 	case len(fit) == 0:
-		m.Problem = unnamed + "no executable in the selected version contains these addresses"
+		m.Problem = unnamed + "no executable in the selected version contains these addresses" + elsewhere
 	case len(fit) > 1:
-		choose("several executables contain these addresses, such as " + fit[0] + " and " + fit[1])
-	default:
-		m.Name = fit[0]
+		advise("several executables contain these addresses, such as "+fit[0].File.Path+" and "+fit[1].File.Path, choose)
+		m.builds = fit[:min(len(fit), maxListed)]
+	default: // a bootloader often has the same file name as the application
+		m.Name, m.File = path.Base(fit[0].File.Path), string(fit[0].Package)+"/"+fit[0].File.Path
 	}
 	return nil
 }
 
-// programs returns the ELF builds of the product and version that may be programs, or none if there are too many.
-func (j *job) programs() (builds []build, whole bool, err error) {
+// A programList has the ELF files of a product and version that may be programs.
+type programList struct {
+	packages  int
+	builds    []build // none if tooMany
+	tooMany   bool
+	withoutID string // the path of one that is not served
+}
+
+func (j *job) programs() (list programList, err error) {
 	packages, err := j.packages()
 	if err != nil || j.Files == nil {
-		return nil, false, err
+		return programList{tooMany: true}, err
 	}
+	list.packages = len(packages)
 	left := maxSearchedFiles
 	for _, id := range packages {
+		p, err := j.Catalog.Package(id)
+		if errors.Is(err, catalog.ErrNotFound) { // removed since it was listed
+			continue
+		}
+		if err != nil {
+			return list, err
+		}
 		files, err := j.Files(id, -1, left)
 		left -= len(files)
 		if err != nil || left == 0 {
-			return nil, false, err
+			return programList{tooMany: true}, err
 		}
 		slices.SortStableFunc(files, func(a, b catalog.File) int { return len(path.Base(a.Path)) - len(path.Base(b.Path)) }) // app before app.debug
 		for _, f := range files {
-			if f.Kind == catalog.KindELF && !strings.Contains(path.Base(f.Path), ".so") {
-				builds = addBuilds(builds, []view.Build{{Package: catalog.Package{State: catalog.StateGood}, File: f}}, j.crash.System)
+			if f.Kind != catalog.KindELF || sharedLibrary().MatchString(path.Base(f.Path)) {
+				continue
 			}
-			if len(builds) > maxPrograms {
-				return nil, false, nil
+			list.builds = addBuilds(list.builds, []view.Build{{Package: p, File: f}}, j.crash.System)
+			if len(f.Keys) == 0 && findings.NotServed(f.Findings) {
+				list.withoutID = cmp.Or(list.withoutID, f.Path)
+			}
+			if len(list.builds) > maxPrograms {
+				return programList{tooMany: true}, nil
 			}
 		}
 	}
-	return builds, true, nil
+	return list, nil
 }
 
-// covers reports whether a program that is loaded at its link address has code at most frames of a module. A damaged stack may have other addresses.
+var sharedLibrary = lazyre.New(`\.so(?:$|[.-])`)
+
+// covers reports whether a program that is loaded at its link address has code at most frames of a module, because a damaged stack may
+// have other addresses. For firmware, one frame is enough: the others may be in ROM.
 func (j *job) covers(files Module, module int) bool {
-	balance, ranges, base := 0, codeRanges(files), files.Base()
+	inside, outside := 0, 0
 	for _, t := range j.crash.Threads {
 		for _, f := range t.Frames {
-			offset := instruction(f.Offset, f.Return) - base
 			switch {
 			case f.Module != module:
-			case slices.ContainsFunc(ranges, func(r symfile.Range) bool { return r.Start <= offset && offset < r.End }):
-				balance++
+			case isCode(files, instruction(f.Offset, f.Return)-files.Base()):
+				inside++
 			default:
-				balance--
+				outside++
 			}
 		}
 	}
-	return balance > 0
+	return inside > outside || inside > 0 && j.crash.Modules[module].Absolute
 }

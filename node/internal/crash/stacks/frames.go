@@ -186,6 +186,8 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	if c.Token != 0 {
 		return j.managedFrame(ctx, m, f)
 	}
+	c.CrashFrame = m.withCallMeaning(c.CrashFrame)
+	f.Origin = c.CrashFrame
 	if c.Within.Size > 0 {
 		var guess string
 		c.Offset, guess = m.offsetWithin(c.CrashFrame)
@@ -201,6 +203,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	offset = j.withoutThumbBit(m, c.CrashFrame, offset)
 	f.Offset, f.ModuleOffset = m.Base+offset, &offset
+	if m.Absolute {
+		f.Offset = c.Offset
+	}
 	if c.trust != api.TrustPrewalked || j.crash.Unwound {
 		if err := m.noteRule(ctx, instruction(offset, c.Return)); err != nil {
 			return f, err
@@ -211,6 +216,9 @@ func (j *job) frame(ctx context.Context, c call) (api.Frame, error) {
 	}
 	at := instruction(offset, c.Return)
 	l, err := m.files.Lookup(ctx, at)
+	if err == nil && l.Function+l.File == "" && c.trust == api.TrustPrewalked {
+		m.markOutside(&f, at)
+	}
 	f.Folded = l.Folded
 	if l.File != "" {
 		f.File, f.Line = l.File, l.Line
@@ -265,7 +273,10 @@ func (m *module) offsetOf(ctx context.Context, f api.CrashFrame) (offset api.Hex
 	case f.Symbol != "":
 		start, problem, err := m.startOf(ctx, f)
 		return api.Hex(start) + f.Offset, problem, err
-	case m.files != nil && f.Linked && f.Offset >= api.Hex(m.files.Base()): // some sanitizers subtract the base
+	case m.files == nil:
+	case m.Absolute, m.isAddressAsOffset(f): // an address below the base becomes an offset beyond all code
+		return f.Offset - api.Hex(m.files.Base()), "", nil
+	case f.Linked && f.Offset >= api.Hex(m.files.Base()): // some sanitizers subtract the base
 		return f.Offset - api.Hex(m.files.Base()), "", nil
 	}
 	return f.Offset, "", nil

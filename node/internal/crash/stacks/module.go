@@ -28,6 +28,7 @@ const parallelOpens = 32
 type module struct {
 	api.CrashModule
 	opened      bool
+	isChosen    bool   // the crash has no ID of it, so the user has chosen its build
 	files       Module // nil if it has no keys, or is unavailable
 	unavailable bool   // Problem says why
 	pending     bool   // it is unavailable because the time was over
@@ -53,7 +54,7 @@ type module struct {
 func modulesOf(crash *api.Crash) []module {
 	modules := make([]module, len(crash.Modules))
 	for i, m := range crash.Modules {
-		modules[i].CrashModule = m
+		modules[i].CrashModule, modules[i].isChosen = m, len(m.Keys) == 0
 	}
 	return modules
 }

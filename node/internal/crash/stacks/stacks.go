@@ -162,6 +162,8 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 		out.Notes, out.Build.Note = append([]string{misfit}, out.Notes...), guessOtherBuild
 	}
 	j.noteManagedBuilds(&out)
+	j.noteGoroutines(&out)
+	noteOutside(&out)
 	out.Signature = signature.Of(crash, &out)
 	out.Info.Cause = cause.Of(crash.Info.Cause, &out)
 	out.Pending = slices.ContainsFunc(j.modules, func(m module) bool { return m.pending })

@@ -32,7 +32,7 @@ func looksPatched(address uint64) bool {
 // Base returns the link-time address of offset 0. It is 0 if the module has only a Breakpad file.
 func (m *Module) Base() uint64 {
 	base := m.originalBase()
-	if m.hasFixedAddresses() {
+	if m.HasFixedAddresses() {
 		base += addrmap.BaseShift(m.loadAddress, base)
 	}
 	return base
@@ -46,14 +46,15 @@ func (m *Module) originalBase() (base uint64) {
 	return base
 }
 
-func (m *Module) hasFixedAddresses() bool {
+// HasFixedAddresses reports whether the module is an ELF executable that is not position-independent.
+func (m *Module) HasFixedAddresses() bool {
 	return slices.ContainsFunc(m.parts, func(p *part) bool { return p.index.Info().FixedAddresses })
 }
 
 // shift returns what has to be added to an offset in the module to get the offset in one of its files.
 func (m *Module) shift(p *part) uint64 {
 	switch {
-	case !m.hasFixedAddresses():
+	case !m.HasFixedAddresses():
 		return 0
 	case p.role == api.KeySym:
 		return addrmap.BaseShift(m.Base(), m.originalBase())

@@ -91,7 +91,7 @@ type CrashModule struct {
 	Anchor Hex `json:"anchor,omitempty"`
 	// Managed marks an assembly of .NET. Its frames have a Token, so only its portable PDB has their lines.
 	Managed bool `json:"managed,omitempty"`
-	// Absolute says that the offsets of its frames are addresses that the linker has assigned, as in firmware. They are also Linked.
+	// Absolute says that the offsets of its frames are addresses that the linker has assigned, as in firmware.
 	Absolute bool `json:"absolute,omitempty"`
 	// Unloaded says that the process had unloaded it before the dump, so its frames are guesses.
 	Unloaded bool `json:"unloaded,omitempty"`

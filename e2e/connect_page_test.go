@@ -48,12 +48,12 @@ func testPrintedSettings(t *testing.T, w *network, dir string) {
 	d.sh(d.setting("#gdb-0")+"\n"+strings.Replace(listMain, "list main", "info line main", 1), "Line 1 of")
 	d.sh(d.setting("#gdb-0")+"\n"+listMain+" || true", "File too large")
 	d.do("the test says why there is no source code", chromedp.WaitVisible(`//td[contains(., "source code needs a token")]`))
-	d.do("a refused debugger is not green", shows("#test .message.bad", "did not get its file"))
+	d.do("a refused debugger is not green", shows("#test .message.bad", "a request failed"))
 	d.sh("mkdir job; cp -r ca.crt build job; cd job; export SYMKEEP_CONFIG_DIR=none SYMKEEP_TOKEN=$(cat ../admin.token) CI_PIPELINE_IID=1\n"+
 		d.setting("#program-0")+"\n./"+strings.TrimPrefix(d.setting("#gitlab-0"), "- "), "verdict: good")
 	token := d.sh("./symkeep token create --debugger desk", "skd_")
 	d.do("show the settings with a token", chromedp.Navigate(d.site+"/ui/connect?sources=1"))
-	d.debug("", token)
+	d.debug(privateTrust+d.text("#trust-0"), token)
 	d.followIndex(t, "open", "http://"+node, "/t/"+token)
 
 	d.sh("./symkeep cluster access --debuggers token", "debuggers need a token")

@@ -10,8 +10,9 @@ const connectPath = "/ui/connect"
 
 // A connectView is the content of the page with settings for debuggers and builds.
 type connectView struct {
-	Server    string // address of the cluster in the settings
 	Prepare   preparation
+	Debug     guide
+	Direct    *guide // nil if debuggers cannot connect by themselves
 	Groups    []tools.Group
 	Builds    builds
 	Get       download
@@ -39,7 +40,8 @@ func (u *UI) connect(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := connectView{Server: s.debuggers[0], Prepare: s.preparation(), Groups: s.forTools().Groups(), Builds: s.builds(), Uploaders: s.uploaders()}
+	v := connectView{Prepare: s.preparation(), Debug: s.debugGuide(desktopOf(r.Request)), Builds: s.builds(), Uploaders: s.uploaders()}
+	v.Direct, v.Groups = s.choices(desktopOf(r.Request))
 	programs, err := u.api.Programs(r.Context())
 	if err != nil {
 		return nil, err
@@ -47,6 +49,7 @@ func (u *UI) connect(r request) (*Page, error) {
 	v.Get = s.download(programs.Programs)
 	v.Own = u.ownTokens(r)
 	v.fillInNewToken(r)
+	v.Prepare.Test = r.param("test")
 	v.Prepare.SelfService = v.Own != nil && v.Own.Limit != ""
 	v.Prepare.SignIn = u.signIn != nil && !r.who.SingleSignOn
 	p := &Page{Title: "Connect", Template: "connect", Scripts: []string{"connect.js"}}

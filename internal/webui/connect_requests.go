@@ -3,6 +3,7 @@ package webui
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -17,14 +18,23 @@ type connectTest struct {
 	From    string // address of the visitor
 	Arrived int    // number of requests
 	Refused bool   // the debugger does not accept the certificate
-	Problem string // why one of the latest requests failed; empty if none did
+	Problem string // why a request failed; empty if none did
 
 	Silent []string // nodes that did not respond
 }
 
-// startTest redirects to a page whose address contains the start time of the test, which is also its ID.
-func startTest(w http.ResponseWriter, r *http.Request) {
-	http.Redirect(w, r, "/ui/connect?test="+strconv.FormatInt(time.Now().UnixMilli(), 10)+"#test", http.StatusSeeOther)
+// startTest redirects to a page whose address contains the start time of the test, which is also its ID. A login comes first, because
+// it would drop the fragment of that address.
+func (u *UI) startTest(w http.ResponseWriter, r *http.Request) {
+	if who, err := u.api.Identity(r.Context()); err != nil {
+		u.fail(w, r, who, err)
+		return
+	}
+	query := url.Values{"test": {strconv.FormatInt(time.Now().UnixMilli(), 10)}}
+	if r.FormValue(withTokenParam) != "" {
+		query.Set(withTokenParam, "1")
+	}
+	http.Redirect(w, r, connectPath+"?"+query.Encode()+"#test", http.StatusSeeOther)
 }
 
 // test lists the latest requests of the visitor's debugger, if the test is not too old.
@@ -57,15 +67,11 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 	return test, t, nil
 }
 
-// latestProblem returns why a request of the debugger's latest attempt failed, or "". A debugger sends several requests for one
-// module, and may repeat one with a token after the server has asked for it. The list starts with the latest request.
+// latestProblem returns why the latest failed request has failed, or "". A request doesn't count if the debugger has repeated it
+// since, as some do with a token after the server has asked for one. The list starts with the latest request.
 func latestProblem(list []api.DebuggerRequest) string {
-	const attemptTime = 2 * time.Second
 	repeated := map[string]bool{}
 	for _, q := range list {
-		if timeBetween(q, list[0]) > attemptTime {
-			break
-		}
 		if answer := answerOf(q); answer.Mark == "bad" && !q.RefusedCertificate && !repeated[q.Path] {
 			return answer.Text
 		}
@@ -90,11 +96,16 @@ var withheldReasons = map[string]string{
 	api.WithheldSource:   "source code needs a token with source access",
 	api.WithheldUpstream: "no package has the file, and an upstream that may have it needs a token",
 	api.WithheldEmbedded: "the file embeds source code, so it needs a token with source access",
+	api.WithheldScope:    "the token's scope excludes the file",
 }
 
 // answerOf returns a cell with the meaning of an HTTP status for a debugger.
 func answerOf(q api.DebuggerRequest) Cell {
 	c := Cell{Data: strconv.Itoa(q.Status)}
+	if q.TokenError != "" { // even if the file needed no token
+		c.Text, c.Mark = "invalid token: "+q.TokenError, "bad"
+		return c
+	}
 	if reason, ok := withheldReasons[q.Withheld]; ok {
 		c.Text, c.Mark = reason, "bad"
 		return c
@@ -105,7 +116,7 @@ func answerOf(q api.DebuggerRequest) Cell {
 	case http.StatusNotFound:
 		c.Text, c.Mark = "not found", "warn"
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotAcceptable:
-		c.Text, c.Mark = "missing or invalid token", "bad"
+		c.Text, c.Mark = "the request needs a token", "bad"
 	case 0:
 		c.Text, c.Mark = "connection reset", "bad"
 	default:

@@ -10,7 +10,7 @@ import (
 )
 
 func TestConnectTestResult(t *testing.T) {
-	const waiting, good, bad = "Waiting for a request", "can reach this server", "did not get its file"
+	const waiting, good, bad = "Waiting for a request", "can reach this server", "a request failed"
 	start := time.Now().Add(-time.Minute)
 	at := func(second int, path string, status int) api.DebuggerRequest {
 		clock := start.Add(-time.Duration(status) * time.Minute) // every node has another time
@@ -29,7 +29,10 @@ func TestConnectTestResult(t *testing.T) {
 		{"a reset", []api.DebuggerRequest{at(5, "a", 0)}, bad},
 		{"withheld source code", []api.DebuggerRequest{withheld, at(5, "a", 200)}, bad},
 		{"a token on request", []api.DebuggerRequest{at(5, "a", 200), at(5, "a", 401)}, good},
-		{"a corrected token", []api.DebuggerRequest{at(30, "b", 404), at(5, "a", 401)}, good},
+		{"a corrected token", []api.DebuggerRequest{at(30, "a", 200), at(5, "a", 401)}, good},
+		{"a later miss", []api.DebuggerRequest{at(30, "vdso", 404), at(5, "a", 406)}, bad},
+		{"another product", []api.DebuggerRequest{{Path: "a", Status: 404, Withheld: api.WithheldScope}}, "scope excludes the file"},
+		{"an ignored token", []api.DebuggerRequest{{Path: "a", Status: 200, TokenError: "it was revoked"}}, "failed:</strong> invalid token: it was revoked"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
@@ -41,4 +44,9 @@ func TestConnectTestResult(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestStartTest(t *testing.T) {
+	wantPage(t, beforeLogin(api.AccessOpen).visit("GET", connectPath+"/test?sources=1"), 303, "/ui/login?next=%2Fui%2Fconnect%2Ftest%3Fsources%3D1")
+	wantPage(t, wellAPI().visit("GET", connectPath+"/test?sources=1"), 303, "/ui/connect?sources=1&amp;test=", "#test")
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
 	"symkeep/internal/api"
+	"symkeep/internal/catalog"
 )
 
 const authorityPath = connectPath + "/ca.crt"
@@ -22,6 +24,7 @@ type server struct {
 	own       bool     // HTTPS at these addresses has the cluster's own certificate
 	token     bool     // debuggers need one, at least for source files
 	open      bool     // symbols need none
+	tokenURL  string   // address to which a debugger may send a token; empty if there is none with HTTPS
 	withToken bool     // the settings for debuggers contain a token
 	pushToken bool     // builds need one
 }
@@ -40,14 +43,18 @@ func newServer(c api.ClientSettings, r *http.Request) server {
 	}
 	s := server{url: cmp.Or(strings.TrimRight(c.URL, "/"), visited), token: c.Access.ClosesSources(), pushToken: c.Access.API == api.AccessToken}
 	s.open = c.Access.Debuggers != api.AccessToken
-	// A placeholder would break settings that work without a token, so it appears only on request.
-	s.withToken = s.token && (!s.open || r.URL.Query().Get("sources") != "" || newDebuggerToken(r.Context()) != "")
 	_, host, _ := strings.Cut(s.url, "://")
 	isNode := slices.Contains(c.Nodes, host)
 	if !isNode && (host != r.Host || throughProxy(r)) {
 		c.Certificate = "" // clients may not see the certificate of the node
 	}
 	s.own, s.debuggers = c.Certificate == api.CertificateOwn, []string{c.DebuggerURL(visited)}
+	s.tokenURL = privateURL(s.debuggers[0], c.Certificate != "")
+	wantsToken := !s.open || r.URL.Query().Get(withTokenParam) != "" || newDebuggerToken(r.Context()) != ""
+	if s.withToken = s.token && wantsToken && s.tokenURL != ""; s.withToken {
+		s.debuggers[0] = s.tokenURL
+		return s
+	}
 	if isNode && c.URL == "" && !isHTTPS(s.debuggers[0]) { // a certificate may lack the names of the other nodes
 		for _, other := range c.Nodes {
 			if other != host && len(s.debuggers) < maxNodes {
@@ -56,6 +63,24 @@ func newServer(c api.ClientSettings, r *http.Request) server {
 		}
 	}
 	return s
+}
+
+// withTokenParam asks for settings with a token, where they also work without one.
+const withTokenParam = "sources"
+
+// privateURL returns the form of an address at which nobody else can read a token, or "". hasTLS says that it leads to a node that
+// also accepts HTTPS.
+func privateURL(address string, hasTLS bool) string {
+	u, err := url.Parse(address)
+	switch {
+	case err != nil:
+		return ""
+	case isHTTPS(address), catalog.IsLoopback(u.Hostname()):
+		return address
+	case hasTLS:
+		return api.WithScheme(address, "https")
+	}
+	return ""
 }
 
 func throughProxy(r *http.Request) bool {
@@ -69,8 +94,11 @@ type preparation struct {
 	Token     bool   // debuggers need one
 	Open      bool   // symbols need none
 	WithToken bool   // the settings contain a token, or its placeholder
+	NoHTTPS   bool   // no setting may contain a token
 	Plain     bool   // the settings use http
 	Authority string // URL of ca.crt; empty unless the certificate is the cluster's own
+
+	Test string // ID of the visitor's test, which links keep
 
 	SelfService bool // the visitor may create a personal token
 	NewToken    bool // the settings contain the token that the visitor has just created
@@ -78,7 +106,7 @@ type preparation struct {
 }
 
 func (s server) preparation() preparation {
-	p := preparation{Token: s.token, Open: s.open, WithToken: s.withToken, Plain: !isHTTPS(s.debuggers[0])}
+	p := preparation{Token: s.token, Open: s.open, WithToken: s.withToken, NoHTTPS: s.tokenURL == "", Plain: !isHTTPS(s.debuggers[0])}
 	if s.own {
 		p.Authority = api.WithScheme(s.url, "https") + authorityPath
 	}

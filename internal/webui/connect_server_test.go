@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -50,8 +51,40 @@ func TestSettingsForClosedSources(t *testing.T) {
 	if !s.token || !s.open || s.withToken || s.debuggers[0] != "http://a:8480" {
 		t.Errorf("got %+v, wanted settings that give symbols without a token or a trusted certificate", s)
 	}
-	if s := newServer(c, httptest.NewRequest("GET", "http://a:8480/ui/connect?sources=1", nil)); !s.withToken {
-		t.Errorf("got %+v, wanted settings with a token", s)
+}
+
+// TestTokenNeedsHTTPS asks for the settings with a token, and expects none that would send it unencrypted to another machine.
+func TestTokenNeedsHTTPS(t *testing.T) {
+	const own, closed = api.CertificateOwn, api.AccessToken
+	for _, tt := range []struct{ visited, certificate, symbols, set, want string }{
+		{visited: "http://a:8480", certificate: own, want: "https://_:skd_TOKEN@a:8480 "},
+		{visited: "http://a:8480", certificate: api.CertificateGiven, want: "https://_:skd_TOKEN@a:8480 "},
+		{visited: "http://localhost:8480", certificate: own, want: "http://_:skd_TOKEN@localhost:8480 "},
+		{visited: "https://a:8480", certificate: own, set: "https://proxy", want: "https://_:skd_TOKEN@proxy "},
+		{visited: "https://a:8480", certificate: own, set: "http://proxy", want: "=http://proxy "},
+		{visited: "https://a:8480", certificate: own, set: "http://proxy", symbols: closed},
+	} {
+		access := api.ClusterAccess{Debuggers: tt.symbols, Sources: closed}
+		c := api.ClientSettings{URL: tt.set, Certificate: tt.certificate, Access: access, Nodes: []string{"a:8480", "b:8480"}}
+		direct, others := newServer(c, httptest.NewRequest("GET", tt.visited+"/ui/connect?sources=1", nil)).choices(linuxDesktop)
+		if tt.want == "" && (direct != nil || len(others) > 0) || tt.want != "" && !strings.Contains(direct.Settings[0], tt.want) {
+			t.Errorf("%+v: the settings are %+v", tt, direct)
+		}
+		all := fmt.Sprint(direct, others)
+		if strings.Contains(all, tokenPlaceholder) && strings.Contains(all, "http://") && !strings.Contains(tt.visited, "localhost") {
+			t.Errorf("%+v: the settings have a token and plain HTTP: %s", tt, all)
+		}
+	}
+}
+
+func TestChoicesFollowVisitor(t *testing.T) {
+	for agent, want := range map[string]string{"(Windows NT 10.0)": "setx _NT_SYMBOL_PATH", "(Macintosh; Intel)": "dsym-for-uuid", "(X11; Linux)": "export DEBUGINFOD_URLS"} {
+		r := httptest.NewRequest("GET", "http://a:8480/", nil)
+		r.Header.Set("User-Agent", "Mozilla/5.0 "+agent)
+		direct, others := newServer(api.ClientSettings{}, r).choices(desktopOf(r))
+		if !strings.Contains(direct.Settings[0], want) || strings.Contains(fmt.Sprint(others), direct.Settings[0]) {
+			t.Errorf("%s: the second choice is %q, want %s, and only there", agent, direct.Settings, want)
+		}
 	}
 }
 

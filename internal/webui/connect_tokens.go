@@ -48,15 +48,17 @@ const tokenPlaceholder = "skd_TOKEN"
 // is the only page that can contain it.
 func (v *connectView) fillInNewToken(r request) {
 	secret := newDebuggerToken(r.Context())
-	if secret == "" {
+	if secret == "" || !v.Prepare.WithToken {
 		return
 	}
 	v.Prepare.NewToken = true
+	guides := []guide{*v.Direct}
 	for _, group := range v.Groups {
-		for _, g := range group.Guides {
-			for i, setting := range g.Settings {
-				g.Settings[i] = strings.ReplaceAll(setting, tokenPlaceholder, secret)
-			}
+		guides = append(guides, group.Guides...)
+	}
+	for _, g := range guides {
+		for i, setting := range g.Settings {
+			g.Settings[i] = strings.ReplaceAll(setting, tokenPlaceholder, secret)
 		}
 	}
 }

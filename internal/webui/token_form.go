@@ -38,8 +38,8 @@ var tokenRoles = []tokenRole{
 	{string(catalog.RolePushOnly), "for CI jobs, cannot delete", "It can push, pin and read the packages of PRODUCTS, but not delete them.",
 		"It cannot read source files that need a token.", readsSystem},
 	{string(catalog.RolePusher), "push and manage packages", "It can push, read and delete the packages of PRODUCTS.", readsSources, readsSystem},
-	{string(catalog.RoleReader), "view packages and nodes", "It can read the packages of PRODUCTS.", "", "It cannot see the cluster's status."},
-	{debuggerRole, "download symbols only", "It can download the symbols of PRODUCTS.", "", ""},
+	{string(catalog.RoleReader), "for people: debug and view packages", "It can read the packages of PRODUCTS.", "", "It cannot see the cluster's status."},
+	{debuggerRole, "for a debugger's settings", "It can download the symbols of PRODUCTS.", "", ""},
 	{string(catalog.RoleOperator), "full access", "It can change the cluster, and read and delete the packages of PRODUCTS.", readsSources, ""},
 }
 

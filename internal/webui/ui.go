@@ -53,7 +53,7 @@ func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.S
 		u.mux.HandleFunc("GET /ui/login/provider", u.sendToProvider)
 		u.mux.HandleFunc("GET "+callbackPath, u.returnFromProvider)
 	}
-	u.mux.HandleFunc("GET /ui/connect/test", startTest)
+	u.mux.HandleFunc("GET /ui/connect/test", u.startTest)
 	u.mux.HandleFunc("GET "+authorityPath, u.sendAuthority)
 	u.mux.HandleFunc("GET "+connectPath, u.showConnect)
 	u.mux.HandleFunc("POST "+findPath, u.submitFind)

@@ -91,21 +91,28 @@ func (s Server) windbg() Guide {
 
 func (s Server) gdb() Guide {
 	return Guide{ID: "gdb", Program: "gdb, elfutils, valgrind, systemtap, delve", Where: "Run this in the shell that starts the debugger.", Settings: []string{"export DEBUGINFOD_URLS=" + shellWord(s.debuginfod()) + " DEBUGINFOD_RETRY_LIMIT=0"},
-		Note: "The retry limit keeps elfutils from caching a corrupt file if a download is interrupted. gdb asks in each session whether it may use the server. To skip this prompt, add “set debuginfod enabled on” to ~/.gdbinit."}
+		Note: "To skip gdb's question in each session, add “set debuginfod enabled on” to ~/.gdbinit."}
 }
 
-// xcode follows the description of the com.apple.DebugSymbols defaults in lldb's page "Symbols on macOS".
 func (s Server) xcode() Guide {
+	return Guide{ID: "xcode", Program: "Xcode and lldb on macOS", Where: "Install symkeep, run these commands in Terminal, and restart Xcode.",
+		Settings: []string{InstallForXcode(s.storeURL())}, Note: "The second command keeps Spotlight's search for local dSYMs enabled. Xcode itself has not been tested."}
+}
+
+// InstallForXcode returns the commands that make Apple's tools download from a server, or from that of the login if server is empty.
+// It follows the description of the com.apple.DebugSymbols defaults in lldb's page "Symbols on macOS".
+func InstallForXcode(server string) string {
 	const write = "defaults write com.apple.DebugSymbols "
-	return Guide{ID: "xcode", Program: "Xcode and lldb on macOS", Where: "Install symkeep, run these commands in Terminal, and restart Xcode. It then downloads dSYMs and source files by UUID.",
-		Settings: []string{"script=$(symkeep dsym-for-uuid --install --server " + shellWord(s.storeURL()) + ") && " + write + `DBGShellCommands "$script"` + "\n" + write + "DBGSpotlightPaths -array"},
-		Note:     "The second command keeps Spotlight's search for local dSYMs enabled. If you have run `symkeep login`, you can omit --server. Xcode itself has not been tested."}
+	install := "symkeep dsym-for-uuid --install"
+	if server != "" {
+		install += " --server " + shellWord(server)
+	}
+	return "script=$(" + install + ") && " + write + `DBGShellCommands "$script"` + "\n" + write + "DBGSpotlightPaths -array"
 }
 
 func (s Server) lldb() Guide {
 	return Guide{ID: "lldb", Program: "lldb on Linux", Where: "Enter the first line in lldb 19 or later, before you open the program. It requires an lldb that was built with curl, such as Debian's. Run the second line in the shell that starts lldb, so that versions with the SymStore plugin load PDBs.",
-		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"},
-		Note:     "For a core dump from another machine, use `symkeep fetch core -o symbols` instead. Otherwise lldb 19 loads your local libraries and shows an incorrect stack trace."}
+		Settings: []string{"settings set plugin.symbol-locator.debuginfod.server-urls " + s.debuginfod(), "export _NT_SYMBOL_PATH='srv*" + s.storeURL() + "'"}}
 }
 
 // lldbSource returns a command for lldb that downloads a source file, and maps its directory to the copy.
@@ -139,7 +146,7 @@ func (s Server) GuidesFor(query string) []Guide {
 const systemSymbols = "The symbols of Windows and .NET come through the cluster once an operator has added the upstream “microsoft”, which keeps your file names private."
 
 func (s Server) windows() Guide {
-	return Guide{ID: "windows", Program: "WinDbg, Visual Studio and xperf together", Where: "Run this in a command prompt, then restart the tools.",
+	return Guide{ID: "windows", Program: "WinDbg, Visual Studio and xperf", Where: "Run this in a command prompt, then restart the tools.",
 		Settings: []string{`setx _NT_SYMBOL_PATH "` + s.symbolPath() + `"`}, Note: systemSymbols}
 }
 
@@ -161,8 +168,7 @@ func (s Server) wpa() Guide {
 
 func (s Server) vscode() Guide {
 	return Guide{ID: "vscode", Program: "Visual Studio Code", Where: "Add this to the configuration in launch.json, for C++ on Windows (cppvsdbg) and for .NET (coreclr). For gdb and lldb, use their settings.",
-		Settings: []string{"\"symbolOptions\": {\n  \"searchPaths\": [\"" + s.storeURL() + "\"],\n  \"searchMicrosoftSymbolServer\": false\n}"},
-		Note:     systemSymbols}
+		Settings: []string{"\"symbolOptions\": {\n  \"searchPaths\": [\"" + s.storeURL() + "\"],\n  \"searchMicrosoftSymbolServer\": false\n}"}}
 }
 
 func (s Server) rider() Guide {
@@ -205,7 +211,7 @@ func (s Server) fetch(file string) string {
 
 func (s Server) core() Guide {
 	return Guide{ID: "core", Program: "lldb or gdb, with a core dump from another machine", Where: thenRun, Settings: []string{s.fetch("core")},
-		Note: "Add --sources for source code. This also works if the debugger was built without debuginfod."}
+		Note: "Add --sources for source code. Without these files, lldb 19 loads your local libraries and shows an incorrect stack trace."}
 }
 
 func (s Server) perf() Guide {

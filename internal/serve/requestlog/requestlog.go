@@ -4,6 +4,7 @@
 package requestlog
 
 import (
+	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
@@ -68,9 +69,24 @@ func (r *Requests) Add(from netip.Addr, q api.DebuggerRequest) {
 		return
 	}
 	if len(w.requests) == maxRequests {
-		w.requests = slices.Delete(w.requests, 0, 1)
+		i := w.leastImportant()
+		w.requests = slices.Delete(w.requests, i, i+1)
 	}
 	w.requests = append(w.requests, q)
+}
+
+// leastImportant returns the index of the request to drop. A refusal stays until its path is requested again, because a test must not
+// pass only because the debugger has sent many other requests.
+func (w *watch) leastImportant() int {
+	for i, q := range w.requests {
+		isRefused := q.Withheld != "" || q.TokenError != "" || q.Status == http.StatusUnauthorized || q.Status == http.StatusNotAcceptable
+		isRepeated := slices.ContainsFunc(w.requests[i+1:], func(later api.DebuggerRequest) bool { return later.Path == q.Path })
+		isCurrent := len(w.tests) == 0 || !q.Time.Before(w.tests[len(w.tests)-1].start)
+		if !isRefused || isRepeated || !isCurrent {
+			return i
+		}
+	}
+	return 0
 }
 
 // Watch returns the latest requests from an address, latest last. It also makes Add store further requests

@@ -56,3 +56,18 @@ func TestEachTestHasItsOwnStart(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalOutlastsOtherRequests(t *testing.T) {
+	var r requestlog.Requests
+	now, here := time.Unix(1_800_000_000, 0), netip.MustParseAddr("127.0.0.1")
+	r.Watch(here, "test", now)
+	r.Add(here, api.DebuggerRequest{Time: now, Path: "challenged", Status: 401})
+	r.Add(here, api.DebuggerRequest{Time: now, Path: "challenged", Status: 200})
+	r.Add(here, api.DebuggerRequest{Time: now, Path: "refused", Status: 406})
+	for i := range 2 * api.MaxDebuggerRequests {
+		r.Add(here, api.DebuggerRequest{Time: now, Path: strconv.Itoa(i), Status: 404})
+	}
+	if got := r.Watch(here, "test", now); len(got) != api.MaxDebuggerRequests || got[0].Path != "refused" || got[1].Status != 404 {
+		t.Errorf("requests = %v, want the refusal and the latest ones", got)
+	}
+}

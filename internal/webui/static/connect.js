@@ -1,6 +1,6 @@
 "use strict";
 
-// This script shows one panel of the Connect page at a time. The URL fragment selects the panel, so links to a panel or to
+// This script shows at most one panel of the Connect page. The URL fragment selects the panel, so links to a panel or to
 // anything inside it keep working, and so does the Back button. Without JavaScript, all panels are visible.
 
 const tabs = Array.from(document.querySelectorAll(".panel-tabs a"));
@@ -14,17 +14,13 @@ function showPanel(selected) {
   }
 }
 
-// Without a fragment, the page opens on the visitor's operating system.
-const system = /Macintosh/.test(navigator.userAgent) ? "macOS" : /Linux/.test(navigator.userAgent) ? "Linux" : "Windows";
-const firstTab = tabs.find((tab) => tab.textContent.includes(system)) ?? tabs[0];
-
 function followFragment() {
-  const panel = panelOf(location.hash || firstTab.hash);
+  const panel = panelOf(location.hash);
   if (!panel) return;
   showPanel(panel);
   document.getElementById(location.hash.slice(1))?.scrollIntoView();
 }
 
-showPanel(panelOf(firstTab.hash));
+showPanel(null);
 followFragment();
 addEventListener("hashchange", followFragment);

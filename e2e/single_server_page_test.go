@@ -65,12 +65,12 @@ func TestSingleServerPage(t *testing.T) {
 		t.Errorf("the server needs %d lines, want at most 10 single commands:\n%s", n, setUp)
 	}
 	script := newServerScript + "on server\n" + setUp + commandsIn(t, page, "Receive alarms") +
-		`cp ci.token debugger.token /var/lib/symkeep/security/ca.crt /var/lib/symkeep/security/cluster.key ../desk; on desk` + "\n" + push + debug +
+		`cp ci.token alice.token /var/lib/symkeep/security/ca.crt /var/lib/symkeep/security/cluster.key ../desk; on desk` + "\n" + push + debug +
 		`on server; symkeep bucket backup # instead of waiting for an hour
 kill -9 $node; wait $node || true; rm -rf /var/lib/symkeep/* ../desk/.cache; rm -r .config; cp ../desk/{cluster.key,ca.crt} .
 systemctl start symkeep; until grep -q 'symkeep backup restore /mnt/backup' "$work/log"; do kill -0 $node; sleep 0.1; done
 echo RESTORE` + "\n" + commandsIn(t, "backup.md", "Restore a single server") +
-		"symkeep bucket backup; symkeep retention show; on desk\n" + debug[strings.Index(debug, "DEBUGINFOD_URLS"):]
+		"symkeep bucket backup; symkeep retention show; on desk\n" + debug[strings.Index(debug, "symkeep debug"):]
 	repository, _ := filepath.Abs("..")
 	work := diskDir(t)
 	r := command(t, "unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", script, "script", repository, bin, work)

@@ -46,7 +46,7 @@ func indexAddress(ctx context.Context, servers *ops.Servers, first string, notes
 	wanted := cmp.Or(s.URL, first)
 	switch {
 	case s.Access.ClosesSources():
-		fmt.Fprintln(notes, "source URLs contain no token, so debuggers need the srcsrv.ini setting from the Connect page")
+		fmt.Fprintln(notes, "source URLs contain no token, so run debuggers with `symkeep debug`")
 	case strings.HasPrefix(wanted, "https:") && strings.HasPrefix(address, "http:"):
 		fmt.Fprintln(notes, "source URLs use http because debuggers do not trust the cluster's self-signed certificate")
 	}

@@ -85,7 +85,7 @@ func FuzzOwnIndex(f *testing.F) {
 	})
 }
 
-// The srcsrv.ini in docs/sources.md puts the second field of a line between the double quotes of a command.
+// A srcsrv.ini may put the second field of a line between the double quotes of a command.
 func TestFileNamesCannotInjectCommands(t *testing.T) {
 	safe := regexp.MustCompile(`^([\w./~$&+=:@-]|%%[0-9A-F]{2})+$`)
 	for name, listed := range map[string]bool{ // each is as long as src\a.c

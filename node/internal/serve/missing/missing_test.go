@@ -194,7 +194,7 @@ func TestRefusalsAreListed(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %t %s %s", m.Module, m.Own, m.Answer, m.Text))
 	}
 	slices.Sort(got)
-	want := []string{"a.pdb false refused refused: future", "firmware true refused refused: source files need a token", "firmware true refused refused: the file embeds source code"}
+	want := []string{"a.pdb false refused refused: future", "firmware true refused refused because source files need a token", "firmware true refused refused because the file embeds source code"}
 	if err != nil || !slices.Equal(got, want) || list.Total != len(want) {
 		t.Errorf("missing = %q of %d, %v, want %q", got, list.Total, err, want)
 	}

@@ -19,7 +19,7 @@ var refusalTexts = map[api.Refusal]struct{ text, next string }{
 func explainRefusal(m api.MissingSymbol, a api.FindResponse) api.MissingSymbol {
 	m.Answer, m.Text = api.AnswerRefused, "refused: "+string(m.Refusal) // a newer node may know more reasons
 	if known, ok := refusalTexts[m.Refusal]; ok {
-		m.Text, m.Next, m.Advice = "refused: "+known.text, known.next, remedy.Say("%s", known.next)
+		m.Text, m.Next, m.Advice = "refused because "+known.text, known.next, remedy.Say("%s", known.next)
 	}
 	if m.Module == "" && len(a.Found) > 0 {
 		m.Module, m.Own = a.Found[0].Candidate.Name, true

@@ -101,7 +101,7 @@ func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, erro
 	if v.Result != nil && err == nil {
 		var s server
 		s, err = u.server(r.Request)
-		v.Prepare, v.Guides = s.preparation(), s.forTools().GuidesFor(v.Result.key)
+		v.Prepare, v.Guides = s.preparation(), s.guidesFor(v.Result.key, desktopOf(r.Request))
 	}
 	if v.Result == nil && v.Crash == nil && v.Groups == nil {
 		p.Title = "Crashes"

@@ -36,7 +36,7 @@ func TestManual(t *testing.T) {
 	var want string
 	for _, tool := range table {
 		g := tool.guide(Server{Addresses: []string{"http://symbols:8480"}})
-		if setting, _, _ := strings.Cut(g.Settings[0], "\n"); !slices.Contains([]string{"procmon", "wpa", "lldb-source", "vscode", "rider", "sentry", "visual-studio", "xcode"}, g.ID) {
+		if setting, _, _ := strings.Cut(g.Settings[0], "\n"); !slices.Contains([]string{"procmon", "wpa", "lldb-source", "vscode", "rider", "sentry", "visual-studio", "xcode", "core", "perf", "breakpad", "pprof"}, g.ID) {
 			want += fmt.Sprintf("\n| %s | `%s` |", g.Program, setting)
 		}
 	}

@@ -60,7 +60,7 @@ var (
 	AddSystem = define("add-system", "if you push them under the product name system, add `--product system`",
 		"if you push them under the product name system, add `system` to the token's products")
 	StartMajority = define("start-majority", "start a majority of the voters (`symkeep cluster check` shows which are down)",
-		"start a majority of the voters (the Cluster page shows which are down)")
+		"start the nodes that are down, which the Cluster page lists")
 )
 
 // Remedies about upstreams.
@@ -68,9 +68,9 @@ var (
 	BlockNames = define("block-names", "block your company's names with a pattern such as --never 'acme*', or list the vendor's names with --only",
 		"enter your company's names under “Names to block”, with a pattern such as `acme*`")
 	AddUpstream = define("add-upstream", "for a system or third-party file, add the vendor's symbol server with symkeep upstream add",
-		"for a system or third-party file, an operator can add the vendor's symbol server on the Cluster page")
-	AddMicrosoft = define("add-microsoft", "run `symkeep upstream add microsoft --never 'YOUR-NAMES*'`", "add the public server `microsoft` on the Cluster page")
-	AddDebian    = define("add-debian", "run `symkeep upstream add debian`", "add the public server `debian` on the Cluster page")
+		"for a system or third-party file, an operator can add the vendor's symbol server on the Settings page")
+	AddMicrosoft = define("add-microsoft", "run `symkeep upstream add microsoft --never 'YOUR-NAMES*'`", "add the public server `microsoft` on the Settings page")
+	AddDebian    = define("add-debian", "run `symkeep upstream add debian`", "add the public server `debian` on the Settings page")
 )
 
 // Remedies about notifications.

@@ -12,5 +12,5 @@ var (
 	AddLimit      = define("add-limit", "add last=N, days=N, used=N or forever", "enter a number of builds or days, or keep the builds forever")
 	SelectEvents  = define("select-events", "set --on to one or more of good, fixed, failed, stuck and alarm", "select at least one under “Notify when”")
 	ListTokens    = define("list-tokens", "see `symkeep token list`", "reload the page to see the current tokens")
-	ListUpstreams = define("list-upstreams", "see `symkeep upstream list`", "the Cluster page lists all upstreams")
+	ListUpstreams = define("list-upstreams", "see `symkeep upstream list`", "the Settings page lists all upstreams")
 )

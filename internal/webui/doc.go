@@ -15,6 +15,8 @@
 // settings form also submits a revision; see revision.go. Put warnings into notice.Warnings, and pass every message through the
 // template function prose.
 //
+// Use the terms of docs/concepts.md, and link a rare one to its definition with the template function term.
+//
 // Templates escape text from users automatically. The security policy of the pages forbids scripts and styles inside HTML, so
 // put them into the directory static. There, requests.js sends all requests and shows their errors, live.js updates live
 // pages, and files.js selects files. idiomorph is an unchanged copy from the npm package of that name.

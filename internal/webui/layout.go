@@ -2,6 +2,7 @@ package webui
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"html/template"
@@ -23,6 +24,7 @@ var templateFiles embed.FS
 type Page struct {
 	Title    string
 	Template string   // templates/NAME.html
+	Section  string   // path that selects the tab, if that of the page would select a wrong one
 	Status   int      // of the answer; 0 means 200
 	Scripts  []string // files in the directory static that only this page needs
 	Live     int      // seconds after which the browser updates the whole page; 0 means never
@@ -95,6 +97,7 @@ var templateFuncs = template.FuncMap{
 	"stamp":    render.Stamp,
 	"asset":    assetPath,
 	"prose":    prose,
+	"term":     term,
 	"advised":  pageTexts,
 	"names":    render.FirstNames,
 	"build":    newBuildView,
@@ -137,10 +140,7 @@ func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p 
 	if p.Notice != nil && p.Notice.Failed() {
 		p.Status = p.Notice.status
 	}
-	here := r.URL.Path
-	if p.Template == "search" { // it has the path of the page for crashes, but belongs to no tab
-		here = Root + p.Template
-	}
+	here := cmp.Or(p.Section, r.URL.Path)
 	var b bytes.Buffer
 	if err := t.Execute(&b, view{Page: p, Menu: newMenu(here, who), Address: r.URL.RequestURI(), Who: who, Query: r.FormValue("q")}); err != nil {
 		return err

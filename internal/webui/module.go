@@ -35,7 +35,7 @@ func (u *UI) moduleNamed(r request, name string) (*Page, error) {
 		}
 		t.Rows = append(t.Rows, append(buildRow(b), releases, others, text(b.File.Path), text(string(b.Package))))
 	}
-	p := &Page{Title: name, Template: "module", Tables: []*Table{t}}
+	p := &Page{Title: name, Template: "module", Section: packagesPath, Tables: []*Table{t}}
 	if t.hasItems() {
 		return p, nil
 	}

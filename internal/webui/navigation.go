@@ -14,7 +14,7 @@ type tab struct {
 	sections []section
 }
 
-// A section is a page, with the pages below its path.
+// A section is a page, with the pages below its path. Its title is also the heading of that page.
 type section struct {
 	Path, Title string
 	role        catalog.Role // that the visitor needs; empty if the link is shown before the login
@@ -22,13 +22,10 @@ type section struct {
 
 var tabs = []tab{
 	{"Overview", []section{{Root, "Overview", catalog.RoleReader}}},
-	{"Releases", []section{
-		{releasesPath, "Products", catalog.RoleReader},
-		{packagesPath, "Packages", catalog.RoleReader},
-		{uploadPath, "Upload", catalog.RolePusher},
-	}},
+	{"Releases", []section{{releasesPath, "Releases", catalog.RoleReader}}},
+	{"Packages", []section{{packagesPath, "Packages", catalog.RoleReader}}},
 	{"Crashes", []section{{crashesPath, "Crashes", catalog.RoleReader}}},
-	{"Missing", []section{{"/ui/missing", "Missing", catalog.RoleReader}}},
+	{"Missing symbols", []section{{"/ui/missing", "Missing symbols", catalog.RoleReader}}},
 	{"Connect", []section{{connectPath, "Connect", ""}}},
 	{"Admin", []section{
 		{clusterPath, "Cluster", catalog.RoleReader},
@@ -41,10 +38,16 @@ var tabs = []tab{
 }
 
 // parentSections has the section of each page whose path is not below the path of its section.
-var parentSections = map[string]string{"/ui/modules": packagesPath, findPath: crashesPath}
+var parentSections = map[string]string{findPath: crashesPath}
+
+// noSection is the Page.Section of a page that belongs to no tab.
+const noSection = Root + "none"
 
 // A menu is the navigation of one page for one visitor.
-type menu struct{ Tabs, Sections []menuLink }
+type menu struct {
+	Tabs, Sections []menuLink
+	Upload         *menuLink // the button next to the tabs; nil if the visitor may not push
+}
 
 type menuLink struct {
 	Link
@@ -63,6 +66,9 @@ func mayOpen(who api.Identity, page string) bool {
 func newMenu(page string, who api.Identity) (m menu) {
 	first, _, _ := strings.Cut(strings.TrimPrefix(page, Root), "/")
 	here := Root + first
+	if who.Role.Includes(catalog.RolePusher) {
+		m.Upload = &menuLink{Link{"Upload", uploadPath}, here == uploadPath}
+	}
 	for _, t := range tabs {
 		var links []menuLink
 		for _, s := range t.sections {

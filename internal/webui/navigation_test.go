@@ -26,10 +26,10 @@ func TestMenu(t *testing.T) {
 		role catalog.Role
 		want string // the end of the menu
 	}{
-		{Root, catalog.RoleOperator, "[Overview] Releases Crashes Missing Connect Admin"},
+		{Root, catalog.RoleOperator, "[Overview] Releases Packages Crashes Missing symbols Connect Admin"},
 		{"/ui/usage", catalog.RoleReader, "[Admin] Cluster [Storage] Retention"},
 		{"/ui/audit", catalog.RoleOperator, "Notifications Tokens [Audit log]"},
-		{"/ui/modules/a.pdb", catalog.RolePusher, "[Packages] Upload"},
+		{"/ui/packages/01", catalog.RolePusher, "Releases [Packages] Crashes Missing symbols Connect Admin"},
 		{"/ui/login", "", "Connect"},
 	} {
 		m := newMenu(tt.page, api.Identity{Role: tt.role})
@@ -42,6 +42,17 @@ func TestMenu(t *testing.T) {
 		}
 		if got := strings.Join(titles, " "); !strings.HasSuffix(got, tt.want) {
 			t.Errorf("menu of %s for %q = %s, want %s at the end", tt.page, tt.role, got, tt.want)
+		}
+	}
+}
+
+func TestUploadIsInEveryMenu(t *testing.T) {
+	for role, want := range map[catalog.Role]bool{"": false, catalog.RoleReader: false, catalog.RolePushOnly: true, catalog.RoleOperator: true} {
+		for _, page := range []string{Root, connectPath, manualPath, uploadPath, noSection} {
+			link := newMenu(page, api.Identity{Role: role}).Upload
+			if (link != nil) != want || want && link.Current != (page == uploadPath) {
+				t.Errorf("Upload on %s for %q = %+v, want a link: %t", page, role, link, want)
+			}
 		}
 	}
 }

@@ -190,5 +190,5 @@ func (u *UI) searchFiles(r request, words string, first api.FileMatches) (names,
 
 func searchPage(v searchView, tables ...*Table) *Page {
 	tables = slices.DeleteFunc(tables, func(t *Table) bool { return !t.hasItems() })
-	return &Page{Title: "Search for " + v.Text, Template: "search", Tables: tables, Content: v}
+	return &Page{Title: "Search for " + v.Text, Template: "search", Section: noSection, Tables: tables, Content: v}
 }

@@ -18,7 +18,7 @@ func TestUploadIsForPushers(t *testing.T) {
 		if err == nil {
 			err = u.render(w, httptest.NewRequest("GET", uploadPath, nil), api.Identity{Role: role}, p)
 		}
-		if page := w.Body.String(); err != nil || strings.Contains(page, `<a href="/ui/upload"`) != want || strings.Contains(page, `<form id="upload"`) != want ||
+		if page := w.Body.String(); err != nil || strings.Contains(page, `href="/ui/upload"`) != want || strings.Contains(page, `<form id="upload"`) != want ||
 			strings.Contains(page, "upload.js") != want {
 			t.Errorf("page for a %s, %v: want link, form and script %t\n%s", role, err, want, page)
 		}

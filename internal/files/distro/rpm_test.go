@@ -49,6 +49,6 @@ func TestRPM(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, _ := files.OriginOf("opt/a", strings.NewReader("glibc")); got.Package != "" {
-		t.Errorf("a server has read the rpm database, and found %q", got)
+		t.Errorf("a server has read the rpm database, and found %q", got.Package)
 	}
 }

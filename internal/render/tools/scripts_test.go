@@ -66,7 +66,9 @@ func TestCommandsRunNoScripts(t *testing.T) {
 	in := Input{Folder: folder, Kind: Core, Path: dir + "/core", Program: folder.Names + "/app", Stem: root + "/commands"}
 	lines := map[string]string{}
 	for _, c := range in.Commands(Sh) {
-		os.WriteFile(in.Stem+"."+c.Tool, []byte(c.Script), 0o666)
+		for suffix, text := range c.Files {
+			os.WriteFile(in.Stem+suffix, []byte(text), 0o666)
+		}
 		lines[c.Tool] = c.Line
 	}
 	if out := runIn(t, dir, lines["gdb"]+" -batch -ex 'print prices'"); !strings.Contains(out, "= {4711}") {

@@ -34,9 +34,8 @@ func (w *walk) compressed() error {
 }
 
 // decompress calls use with what is inside r, which has format f.
-func (w *walk) decompress(f symfile.Format, r io.Reader, use func(*bufio.Reader) error) error {
-	in := bufio.NewReaderSize(r, 64<<10)
-	d, closer, err := decoder(f, in)
+func (w *walk) decompress(f symfile.Format, r *io.SectionReader, use func(*bufio.Reader) error) error {
+	d, closer, err := decoder(f, r)
 	if err != nil {
 		return w.fault("%s: %v", w.name, err)
 	}
@@ -70,8 +69,9 @@ func (w *walk) readDecoded(d io.Reader, use func(*bufio.Reader) error) error {
 	return w.fault("%s: %v", w.name, err)
 }
 
-// decoder returns a reader of what is inside in, with a function that releases it.
-func decoder(f symfile.Format, in *bufio.Reader) (io.Reader, func(), error) {
+// decoder returns a reader of what is inside r, with a function that releases it.
+func decoder(f symfile.Format, r *io.SectionReader) (io.Reader, func(), error) {
+	in := bufio.NewReaderSize(r, 64<<10)
 	switch f {
 	case symfile.Gzip:
 		return &gzipStream{in: in}, func() {}, nil
@@ -80,6 +80,10 @@ func decoder(f symfile.Format, in *bufio.Reader) (io.Reader, func(), error) {
 	case symfile.LZ4:
 		return lz4.NewReader(in), func() {}, nil
 	case symfile.XZ:
+		if runs := splitXZ(r, minXZRun); len(runs) > 1 {
+			z := &parallelXZ{runs: runs}
+			return z, z.close, nil
+		}
 		z, err := xz.NewReader(in, xzWindow)
 		return xzStream{z}, func() {}, xzError(err)
 	case symfile.Zstd:

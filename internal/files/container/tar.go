@@ -106,7 +106,7 @@ func FindDebPart(deb Source, stem string) (DebPart, error) {
 	return DebPart{}, damaged("%s: deb: %s.tar is missing", deb.Name, stem)
 }
 
-func (w *walk) debData(ext string, r io.Reader) error {
+func (w *walk) debData(ext string, r *io.SectionReader) error {
 	f, ok := map[string]symfile.Format{".gz": symfile.Gzip, ".xz": symfile.XZ, ".zst": symfile.Zstd, ".bz2": symfile.Bzip2}[ext]
 	switch {
 	case ext == "":

@@ -53,6 +53,9 @@ func check(ctx context.Context, files []File, cfg Config, report Reporter) (api.
 // its position in the result.
 func validateFiles(ctx context.Context, files []File, cfg Config, report Reporter) (api.Result, []validate.Need, error) {
 	subjects := subjectsOf(files)
+	if cfg.beforeRead != nil {
+		pauseReads(subjects, cfg.beforeRead)
+	}
 	found, err := validate.Package(ctx, subjects, validate.Options{Workers: cfg.Workers, Policy: cfg.Policy, Sources: cfg.Sources != nil,
 		SkippedSources: cfg.collected.Skipped, SomeLines: cfg.someLines,
 		Checked: func(n int) { report.Report(Event{Event: EventValidating, Checked: n, Files: len(subjects)}) }})

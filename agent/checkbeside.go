@@ -20,10 +20,14 @@ const (
 	// checkRate limits how long the commit of a push without a verdict waits for that check: for one second after the uploads began, and
 	// another second for that many bytes.
 	checkRate = 500 << 20
+
+	// checkPause is how long the check waits before it looks again whether the upload still needs the processors.
+	checkPause = 10 * time.Millisecond
 )
 
 // checkBeside checks the files with new content on this machine while they are sent, and reports errors as soon as it has found
-// them. The caller calls await before the commit, and stop to end the check.
+// them. It runs only while the push is waiting for the link, unless there will be no verdict that reports them anyway. The caller calls
+// await before the commit, and stop to end the check.
 func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await, stop func()) {
 	files, bytes := p.newFiles(lacking)
 	if p.cfg.FailFast || p.cfg.LeaveOut { // these two have checked all files
@@ -38,7 +42,11 @@ func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await
 	var checking sync.WaitGroup
 	checking.Go(func() {
 		defer done()
-		cfg := p.cfg
+		whole := p.cfg
+		if !p.cfg.NoWait {
+			whole.beforeRead = func() { p.awaitIdleCompressors(ctx) }
+		}
+		cfg := whole
 		if len(files) < len(p.files) { // sources can only be compared with all symbol files
 			cfg.Sources = nil
 			files = slices.DeleteFunc(files, func(f File) bool { return f.Source != "" })
@@ -48,7 +56,7 @@ func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await
 		}
 		r, err := checkAsCluster(ctx, files, cfg, p.servers.list, silence{})
 		if err == nil && len(r.Failures) > 0 && len(files) < len(p.files) { // the other files may have what is missing
-			r, err = checkAsCluster(ctx, p.all, p.cfg, p.servers.list, silence{})
+			r, err = checkAsCluster(ctx, p.all, whole, p.servers.list, silence{})
 		}
 		if err == nil && len(r.Failures) > 0 { // if the check cannot be made, the cluster makes it
 			p.report.Report(Event{Event: EventFound, Package: p.id, Failures: r.Failures})
@@ -58,6 +66,36 @@ func (p *push) checkBeside(ctx context.Context, lacking []catalog.Digest) (await
 		cancel()
 		checking.Wait()
 	}
+}
+
+// awaitIdleCompressors returns when the push is compressing nothing, which means that it is waiting for the link or the server.
+func (p *push) awaitIdleCompressors(ctx context.Context) {
+	for len(p.compressors) > 0 {
+		if !sleep.For(ctx, checkPause) {
+			return
+		}
+	}
+}
+
+// pauseReads makes each read of the files call pause first.
+func pauseReads(files []validate.File, pause func()) {
+	for i, f := range files {
+		files[i].Open = func() (validate.ReaderAtCloser, error) {
+			r, err := f.Open()
+			return pausedFile{r, pause}, err
+		}
+	}
+}
+
+type pausedFile struct {
+	validate.ReaderAtCloser
+	pause func()
+}
+
+// ReadAt implements io.ReaderAt.
+func (f pausedFile) ReadAt(p []byte, off int64) (int, error) {
+	f.pause()
+	return f.ReaderAtCloser.ReadAt(p, off)
 }
 
 // newFiles returns the files whose content the cluster lacks, and their size.

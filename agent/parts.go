@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"time"
 
@@ -33,18 +32,16 @@ var errOtherSender = errors.New("another push is uploading the file")
 // A partSender holds the limits that are shared by all uploads in a push.
 type partSender struct {
 	*push
-	window      *window
-	compressors chan struct{} // semaphore for the groups being read or compressed
-	limit       *partLimit
+	window *window
+	limit  *partLimit
 }
 
 // uploadInParts uploads files while it compresses them.
 func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 	sender := &partSender{
-		push:        p,
-		window:      newWindow(p.cfg.Uploads, p.roundTrip),
-		limit:       newPartLimit(),
-		compressors: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxCompressors)),
+		push:   p,
+		window: newWindow(p.cfg.Uploads, p.roundTrip),
+		limit:  newPartLimit(),
 	}
 	encoding := blob.MSZIP
 	if p.cfg.Raw {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -73,8 +74,9 @@ type Config struct {
 
 	Tags catalog.CommitTags // besides the tag label
 
-	collected catalog.SourceReport // see noteSources
-	someLines bool                 // see applySomeLines
+	collected  catalog.SourceReport // see noteSources
+	someLines  bool                 // see applySomeLines
+	beforeRead func()               // if it is set, a check calls it before each read of a file
 }
 
 // DefaultConfig returns the defaults, without what only the caller knows.
@@ -236,6 +238,8 @@ func Push(ctx context.Context, cfg Config, list []Server, report Reporter) (api.
 		cfg: cfg, report: report, all: files,
 		servers: newServers(list, mathrand.IntN(len(list)), cfg, report),
 		sent:    map[catalog.Digest]bool{},
+
+		compressors: make(chan struct{}, min(runtime.GOMAXPROCS(0), maxCompressors)),
 	}
 	for i := range files {
 		if !files[i].Ignored {
@@ -258,8 +262,9 @@ type push struct {
 	sent    map[catalog.Digest]bool // uploaded by this push
 	uploads transfer
 
-	roundTrip  time.Duration // of the fastest request before the uploads
-	contention *contention
+	roundTrip   time.Duration // of the fastest request before the uploads
+	contention  *contention
+	compressors chan struct{} // semaphore for the groups being read or compressed
 
 	committing bool // a commit is under way
 	committed  bool

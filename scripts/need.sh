@@ -98,7 +98,7 @@ commands() {
 	wine) echo "wine wineserver" ;;
 	kubernetes) echo "busybox openssl" ;;
 	costs) echo "gcc objcopy strip addr2line git gzip" ;;
-	bench) echo "nginx wrk curl openssl objcopy tc rsync" ;;
+	bench) echo "nginx wrk curl openssl objcopy tc rsync python3" ;;
 	*) return 1 ;;
 	esac
 }
@@ -137,7 +137,7 @@ packages() {
 	wine) echo "wine wine64" ;;
 	kubernetes) echo "busybox-static openssl" ;;
 	costs) echo "gcc libc6-dev binutils git gzip" ;;
-	bench) echo "nginx-light wrk curl openssl binutils iproute2 rsync" ;;
+	bench) echo "nginx-light wrk curl openssl binutils iproute2 rsync python3" ;;
 	esac
 }
 

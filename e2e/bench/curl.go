@@ -17,7 +17,28 @@ import (
 type downloadTimes struct{ elapsed, client, server []float64 }
 
 func (d downloadTimes) values(who string) []value {
-	return []value{{who, median(d.elapsed), "ms"}, {"", median(d.server), "ms of CPU time in the server"}, {"", median(d.client), "ms of CPU time in curl"}}
+	return []value{{who, median(d.elapsed), "ms"}, {"", median(d.server), "ms of CPU time in the server"}, {"", median(d.client), "ms of CPU time in the client"}}
+}
+
+// add runs a download from s, which returns its duration and the client's CPU time, and adds the result.
+func (d *downloadTimes) add(s *server, run func() (elapsed, client time.Duration, err error)) error {
+	settle()
+	before, err := s.cpuSeconds()
+	if err != nil {
+		return err
+	}
+	elapsed, client, err := run()
+	if err != nil {
+		return err
+	}
+	if err := s.awaitIdle(); err != nil {
+		return err
+	}
+	after, err := s.cpuSeconds()
+	d.elapsed = append(d.elapsed, 1000*elapsed.Seconds())
+	d.client = append(d.client, 1000*client.Seconds())
+	d.server = append(d.server, 1000*(after-before))
+	return err
 }
 
 // A download is a list of files that curl requests in sequence, over one connection.
@@ -48,25 +69,11 @@ func (d download) verify(ctx context.Context, url string) error {
 
 // time downloads the files from s, which has the URL url, and adds the result to times.
 func (d download) time(ctx context.Context, s *server, url string, times *downloadTimes) error {
-	settle()
-	before, err := s.cpuSeconds()
-	if err != nil {
-		return err
-	}
-	started := time.Now()
-	client, err := d.curl(ctx, url, nil)
-	if err != nil {
-		return err
-	}
-	elapsed := time.Since(started)
-	if err := s.awaitIdle(); err != nil {
-		return err
-	}
-	after, err := s.cpuSeconds()
-	times.elapsed = append(times.elapsed, 1000*elapsed.Seconds())
-	times.client = append(times.client, 1000*client.Seconds())
-	times.server = append(times.server, 1000*(after-before))
-	return err
+	return times.add(s, func() (elapsed, client time.Duration, err error) {
+		started := time.Now()
+		client, err = d.curl(ctx, url, nil)
+		return time.Since(started), client, err
+	})
 }
 
 // curl writes the files to out unless that is nil, and returns the CPU time of curl.

@@ -3,103 +3,120 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
-// againstDebuginfod compares a node with elfutils' server, on Debian's debug package for libc. All ratios are speeds.
+// againstDebuginfod compares a node with elfutils' server, on Debian's debug packages. All ratios are speeds.
 func againstDebuginfod(ctx context.Context, cfg config, t *table) error {
-	deb, err := runScript(ctx, "scripts/deb.sh", "libc6-dbg") // the first run needs the network, so it precedes the isolation
-	if err != nil {
-		return err
-	}
-	decompressed, err := runScript(ctx, "scripts/debugfiles.sh")
-	if err != nil {
-		return err
-	}
-	return isolated(ctx, cfg, t, "debuginfod", func() error {
-		c := contest{cfg, t}
-		if err := c.onPackage(ctx, deb); err != nil {
+	c := contest{cfg: cfg, table: t, debs: map[string]string{}}
+	var err error
+	for _, name := range []string{smallFilesDeb, largeDeb, pythonDeb, pythonModulesDeb} {
+		if c.debs[name], err = runScript(ctx, "scripts/deb.sh", name); err != nil { // the first run needs the network, so it precedes the isolation
 			return err
 		}
-		return c.onCompressibleFiles(ctx, decompressed)
+	}
+	if c.buildDir, err = runScript(ctx, "scripts/debugfiles.sh"); err != nil {
+		return err
+	}
+	steps := []struct {
+		name string
+		run  func(context.Context) error
+	}{{"deb", c.intake}, {"libc", c.onSmallFiles}, {"core", c.onCoreDump}, {"build", c.onBuildDirectory}}
+	return isolated(ctx, cfg, t, "debuginfod", func() error {
+		for _, step := range steps {
+			if !strings.Contains(step.name, cfg.work) {
+				continue
+			}
+			if err := step.run(ctx); err != nil {
+				return fmt.Errorf("%s: %w", step.name, err)
+			}
+		}
+		return nil
 	})
 }
 
-// asStranger has the flags that make curl a client that may not read sources, like a debugger without a token.
-var asStranger = []string{"--header", "X-Forwarded-For: 192.0.2.1"}
+// The names of Debian's packages.
+const (
+	smallFilesDeb    = "libc6-dbg"
+	largeDeb         = "binutils-x86-64-linux-gnu-dbg"
+	pythonDeb        = "python3.11-dbg"
+	pythonModulesDeb = "libpython3.11-dbg"
+)
 
 // A contest is the comparison of nodes with debuginfod.
 type contest struct {
-	cfg   config
-	table *table
+	cfg      config
+	table    *table
+	debs     map[string]string // paths by name
+	buildDir string            // of scripts/debugfiles.sh
 }
 
-// onPackage measures with a package and its files, whose sections are compressed.
-func (c contest) onPackage(ctx context.Context, deb string) error {
-	pool, root := filepath.Join(c.cfg.dir, "pool"), filepath.Join(c.cfg.dir, "root")
-	if err := errors.Join(makeDirs(pool), runTool(ctx, "cp", deb, pool), runTool(ctx, "dpkg", "--extract", deb, root)); err != nil {
+// extract unpacks a package, and returns its root directory.
+func (c contest) extract(ctx context.Context, name string) (string, error) {
+	root := filepath.Join(c.cfg.dir, name)
+	return root, runTool(ctx, "dpkg", "--extract", c.debs[name], root)
+}
+
+// onSmallFiles measures with the files of a package, whose sections are compressed.
+func (c contest) onSmallFiles(ctx context.Context) error {
+	root, err := c.extract(ctx, smallFilesDeb)
+	if err != nil {
 		return err
 	}
 	files, err := installedDebugFiles(root)
 	if err != nil {
 		return err
 	}
-	if err := c.intake(ctx, deb, pool, files); err != nil {
-		return err
-	}
-	err = c.withServers(ctx, "packed", deb, "-U", pool, func(n *node, peer *debuginfod) error {
-		return c.firstDownload(ctx, "debuginfod serves from the deb", n, peer, files, 1) // it takes a minute
-	})
-	if err != nil {
-		return err
-	}
-	return c.withServers(ctx, "extracted", deb, "-F", root, func(n *node, peer *debuginfod) error {
-		if err := c.firstDownload(ctx, "debuginfod serves from a directory", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
-			return err
-		}
-		err := c.firstDownload(ctx, "the same, and the node searches each file for embedded source code", n, peer, files, c.cfg.rounds, asStranger...)
-		if err != nil {
-			return err
-		}
-		return c.rates(ctx, n, peer, files)
+	return c.withServers(ctx, "small", root, func(n *node, peer *debuginfod) error {
+		return c.firstDownload(ctx, smallFilesDeb+" from a directory", n, peer, files, pairsPerRound*c.cfg.rounds)
 	})
 }
 
-// onCompressibleFiles measures with a directory of scripts/debugfiles.sh. It leaves the loopback interface slow.
-func (c contest) onCompressibleFiles(ctx context.Context, dir string) error {
-	files, err := flatDebugFiles(dir)
+// onBuildDirectory measures with files whose sections are not compressed. It leaves the loopback interface slow.
+func (c contest) onBuildDirectory(ctx context.Context) error {
+	files, err := flatDebugFiles(c.buildDir)
 	if err != nil {
 		return err
 	}
-	return c.withServers(ctx, "compressible", dir, "-F", dir, func(n *node, peer *debuginfod) error {
-		if err := c.firstDownload(ctx, "compressible files on loopback", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
+	return c.withServers(ctx, "build", c.buildDir, func(n *node, peer *debuginfod) error {
+		if err := c.firstDownload(ctx, "a build directory on loopback", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
+			return err
+		}
+		if err := limitLoopback(ctx, "1gbit"); err != nil {
+			return err
+		}
+		if err := c.firstDownload(ctx, "a build directory at 1 Gbit/s", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
 			return err
 		}
 		if err := limitLoopback(ctx, "100mbit"); err != nil {
 			return err
 		}
-		return c.firstDownload(ctx, "compressible files at 100 Mbit/s", n, peer, files, c.cfg.rounds)
+		return c.firstDownload(ctx, "a build directory at 100 Mbit/s", n, peer, files, c.cfg.rounds)
 	})
 }
 
-// withServers calls use with a node that has got the path pushed, and with a debuginfod that has scanned a directory.
-func (c contest) withServers(ctx context.Context, name, pushed, scan, dir string, use func(*node, *debuginfod) error) error {
+// withServers calls use with a node and a debuginfod that both serve the files in dir. The node treats this machine like any other: it
+// sends no source code without a token.
+func (c contest) withServers(ctx context.Context, name, dir string, use func(*node, *debuginfod) error) error {
 	n, err := startNode(ctx, c.cfg, name+"-node", "")
 	if err != nil {
 		return err
 	}
 	defer func() { n.stop() }() // use may restart it
-	if err := n.push(ctx, pushed); err != nil {
+	if err := n.push(ctx, dir); err != nil {
 		return err
 	}
-	peer, err := newDebuginfod(c.cfg, name+"-debuginfod", scan, dir)
+	if err := n.command(ctx, "cluster", "access", "--server", n.url(), "--sources", "token"); err != nil {
+		return err
+	}
+	peer, err := newDebuginfod(c.cfg, name+"-debuginfod", "-F", dir)
 	if err != nil {
 		return err
 	}
@@ -107,11 +124,23 @@ func (c contest) withServers(ctx context.Context, name, pushed, scan, dir string
 	if _, err := peer.start(ctx); err != nil {
 		return err
 	}
+	if err := n.awaitIdle(); err != nil {
+		return err
+	}
 	return use(n, peer)
 }
 
-// intake measures how long an empty server takes until it serves the files of the package deb, of which pool has a copy.
-func (c contest) intake(ctx context.Context, deb, pool string, files []*file) error {
+// intake measures how long an empty server takes until it serves the files of a large package.
+func (c contest) intake(ctx context.Context) error {
+	deb, pool := c.debs[largeDeb], filepath.Join(c.cfg.dir, "pool")
+	root, err := c.extract(ctx, largeDeb)
+	if err := errors.Join(err, makeDirs(pool), runTool(ctx, "cp", deb, pool)); err != nil {
+		return err
+	}
+	files, err := installedDebugFiles(root)
+	if err != nil {
+		return err
+	}
 	last, err := downloadOf(files[len(files)-1:])
 	if err != nil {
 		return err
@@ -165,63 +194,33 @@ func (c contest) timeScan(ctx context.Context, pool string, served download) (se
 	return elapsed.Seconds(), served.verify(ctx, peer.url())
 }
 
-// firstDownload measures the download of each file from servers with empty caches. curl accepts compression, as libdebuginfod does.
-func (c contest) firstDownload(ctx context.Context, name string, n *node, peer *debuginfod, files []*file, pairs int, flags ...string) error {
-	all, err := downloadOf(files)
-	if err != nil {
-		return err
-	}
-	all = all.with("--compressed").with(flags...)
-	if err := errors.Join(all.verify(ctx, n.url()), all.verify(ctx, peer.url())); err != nil {
-		return err
-	}
+// firstDownload measures the download of each file by libdebuginfod, with empty caches on both sides.
+func (c contest) firstDownload(ctx context.Context, name string, n *node, peer *debuginfod, files []*file, pairs int) error {
+	client := libraryDownload{files: files, cache: filepath.Join(c.cfg.dir, "client-cache")}
 	var ours, theirs downloadTimes
-	_, err = inPairs(pairs, func(_, side int) (float64, error) {
+	_, err := inPairs(pairs, func(_, side int) (float64, error) {
 		if side == 0 {
-			if err := n.restart(ctx); err != nil {
+			if err := n.restartCold(ctx); err != nil {
 				return 0, err
 			}
-			return 0, all.time(ctx, n.server(), n.url(), &ours)
+			return 0, client.time(ctx, n.server(), n.url(), &ours)
 		}
 		if err := peer.restart(ctx); err != nil {
 			return 0, err
 		}
-		return 0, all.time(ctx, peer.server, peer.url(), &theirs)
+		return 0, client.time(ctx, peer.server, peer.url(), &theirs)
 	})
 	if err != nil {
 		return err
 	}
+	var size int64
+	for _, f := range files {
+		size += f.size
+	}
 	c.table.add(line{
-		work:   fmt.Sprintf("first download of %d debug files, %d MB: %s", len(files), all.size/1e6, name),
+		work:   fmt.Sprintf("first download of %s: %d debug files, %d MB", name, len(files), size/1e6),
 		values: slices.Concat(ours.values("symkeep"), theirs.values("debuginfod")),
 		ratios: []ratio{{"the speed of debuginfod", theirs.elapsed, ours.elapsed}},
 	})
-	return nil
-}
-
-// rates measures the requests per second for missing files, the file of median size and the largest file.
-func (c contest) rates(ctx context.Context, n *node, peer *debuginfod, files []*file) error {
-	bySize := slices.SortedFunc(slices.Values(files), func(a, b *file) int { return cmp.Compare(a.size, b.size) })
-	small, large := bySize[len(bySize)/2], bySize[len(bySize)-1]
-	servers := []*server{n.server(), peer.server}
-	for _, j := range []job{
-		{work: "miss", load: load{conns: 16, missed: true}, paths: missingPaths(1024)},
-		{work: fmt.Sprintf("file of %d kB", small.size/1e3), load: load{conns: 16}, paths: debuginfoPaths(small)},
-		{work: fmt.Sprintf("file of %d MB", large.size/1e6), load: load{conns: 4}, paths: debuginfoPaths(large)},
-	} {
-		settle()
-		rates, err := inPairs(pairsPerRound*c.cfg.rounds, func(_, side int) (float64, error) {
-			result, err := shoot(ctx, c.cfg.dir, servers[side], j.load, j.paths, c.cfg.shot)
-			return result.rate, err
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", j.work, err)
-		}
-		c.table.add(line{
-			work:   fmt.Sprintf("%s, %d connections", j.work, j.load.conns),
-			values: []value{{"symkeep", median(rates[0]), "requests/s"}, {"debuginfod", median(rates[1]), "requests/s"}},
-			ratios: []ratio{{"the rate of debuginfod", rates[0], rates[1]}},
-		})
-	}
 	return nil
 }

@@ -15,6 +15,8 @@ type link struct {
 	roundTrip time.Duration
 	rate      int // bytes per second to the server, of all connections together; 0 is unlimited
 
+	limitsResponses bool // rate and sent apply to the bytes from the server instead
+
 	sent atomic.Int64 // bytes to the server
 	near atomic.Bool  // suspends the latency
 
@@ -41,7 +43,7 @@ func (l *link) during(addr string, work func(url string) error) error {
 	return work("http://" + listener.Addr().String())
 }
 
-// relay proxies client to addr with the link's latency. Only the client's uploads are rate-limited.
+// relay proxies client to addr with the link's latency. Only one direction is rate-limited.
 func (l *link) relay(client net.Conn, addr string) {
 	defer client.Close()
 	time.Sleep(l.latency())
@@ -49,8 +51,12 @@ func (l *link) relay(client net.Conn, addr string) {
 	if err != nil {
 		return
 	}
-	go l.carry(server, client, l.pace)
-	l.carry(client, server, func(int) {})
+	requests, responses := l.pace, func(int) {}
+	if l.limitsResponses {
+		requests, responses = responses, requests
+	}
+	go l.carry(server, client, requests)
+	l.carry(client, server, responses)
 }
 
 func (l *link) latency() time.Duration {

@@ -108,6 +108,7 @@ func main() {
 	flag.StringVar(&cfg.work, "work", "", "measure only the lines of the part serve, or the programs of the parts stacks and groups, that contain this text, such as miss or gcc; "+
 		"or one step of the part push: first, slow, pdb, tree or far; or of the part nightly: sources, binaries or lookups; "+
 		"or of the studio part: pdb, gateway or cached; or of the bucket part: cold or directory; "+
+		"or of the debuginfod part: deb, libc, core or build; "+
 		"or of the costs part: assets, trips, abandoned, sources or trace; "+
 		"or steps of the years part: push, lookups, snapshot, backup, retention, join; empty: all")
 	flag.StringVar(&cfg.crashes, "crashes", "", "a folder in which the parts stacks and crashes keep their dumps, to use them again in the next run")

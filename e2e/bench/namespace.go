@@ -24,7 +24,7 @@ func isolated(ctx context.Context, cfg config, t *table, name string, run func()
 		}
 		return run()
 	}
-	child := exec.CommandContext(ctx, "/proc/self/exe", "-parts", name, "-bin", cfg.bin, "-rounds", strconv.Itoa(cfg.rounds),
+	child := exec.CommandContext(ctx, "/proc/self/exe", "-parts", name, "-bin", cfg.bin, "-rounds", strconv.Itoa(cfg.rounds), "-work", cfg.work,
 		"-dir", filepath.Join(cfg.dir, name), "-out", filepath.Join(cfg.dir, name+".txt"))
 	child.Env = append(os.Environ(), isolatedVariable+"=1")
 	child.Stderr = os.Stderr
@@ -48,7 +48,7 @@ func limitLoopback(ctx context.Context, rate string) error {
 	if err := runTool(ctx, "ip", "link", "set", "lo", "mtu", "1500"); err != nil {
 		return err
 	}
-	return runTool(ctx, "tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", rate, "burst", "128kb", "latency", "100ms")
+	return runTool(ctx, "tc", "qdisc", "replace", "dev", "lo", "root", "tbf", "rate", rate, "burst", "128kb", "latency", "100ms")
 }
 
 func runTool(ctx context.Context, name string, args ...string) error {

@@ -77,6 +77,15 @@ func (n *node) restart(ctx context.Context) error {
 	return n.start(ctx)
 }
 
+// restartCold also empties the cache of unpacked files on the disk.
+func (n *node) restartCold(ctx context.Context) error {
+	n.stop()
+	if err := os.RemoveAll(filepath.Join(n.dataDir(), "cache")); err != nil {
+		return err
+	}
+	return n.start(ctx)
+}
+
 // server returns the node's current process as the target of a load.
 func (n *node) server() *server { return &server{n.process, "symkeep", n.addr} }
 

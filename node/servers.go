@@ -154,7 +154,8 @@ func (n *Node) newPublicServer(cfg symhttp.Config) (s *symhttp.Server, served *d
 	served, err = debugger.Mount(s, debugger.Config{
 		Locator: n.locator, Blobs: n.replicas, Cache: n.cache, Origins: n.cfg.CORSOrigins, Misses: n.missingSymbols.Misses(), Refusals: n.missingSymbols.Refusals(),
 		Used: n.retainer.Used, Requests: n.reporter.RecentRequests(),
-		EmbedsSource: n.examiner.EmbedsSource, Fingerprint: n.examiner.Fingerprint, Upstreams: n.upstreams, Profiler: profiler.New(n.openByDebugID),
+		EmbedsSource: n.examiner.EmbedsSource, Verdicts: n.fsm, Results: n.validator.Cache(),
+		Fingerprint: n.examiner.Fingerprint, Upstreams: n.upstreams, Profiler: profiler.New(n.openByDebugID),
 	})
 	if err != nil {
 		return nil, nil, err

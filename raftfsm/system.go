@@ -6,10 +6,11 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// From level 21 on, the catalog tells Android from Linux, and iOS from macOS. These commands may contain such a fact.
+// From level 21 on, the catalog tells Android from Linux, and iOS from macOS, and knows which files embed source code. These
+// commands may contain such a fact.
 
 func (c AddKeys) needsRaise() bool {
-	return slices.ContainsFunc(c.Reports, func(r catalog.FileReport) bool { return r.HasSystem() || hasLayouts(r.Findings) })
+	return slices.ContainsFunc(c.Reports, func(r catalog.FileReport) bool { return r.IsExtended() || hasLayouts(r.Findings) })
 }
 
 func (c addCompactKeys) needsRaise() bool { return AddKeys{Reports: c.Reports}.needsRaise() }

@@ -109,11 +109,20 @@ type FileReport struct {
 	Findings []Finding   `json:"findings,omitempty"`
 	Quality  []Quality   `json:"quality,omitempty"` // each once, in the order of the constants
 	Coverage Coverage    `json:"coverage,omitzero"` // stored from feature level 8 on
+
+	SourceSearch SourceSearch `json:"source_search,omitzero"` // stored from feature level 21 on
 }
 
-// HasSystem reports whether the IDs of a slice name its system.
-func (r FileReport) HasSystem() bool {
-	return slices.ContainsFunc(r.IDs, func(ids IDs) bool { return ids.System != "" })
+// A SourceSearch is the result of searching a file for embedded source code. The zero value means that the file was not searched.
+type SourceSearch struct {
+	Version uint8 `json:"version"` // of the search, from 1
+	Found   bool  `json:"found,omitempty"`
+}
+
+// IsExtended reports whether the report has a fact that the catalog stores only from feature level 21 on.
+func (r FileReport) IsExtended() bool {
+	hasSystem := slices.ContainsFunc(r.IDs, func(ids IDs) bool { return ids.System != "" })
+	return hasSystem || r.SourceSearch != SourceSearch{}
 }
 
 // WithoutSystems returns a copy of all in the form that the catalog stores below feature level 21.

@@ -1,20 +1,25 @@
 package validate
 
 import (
-	"context"
-
 	"symkeep/internal/catalog"
 	"symkeep/internal/files/embedded"
 )
 
-// checkEmbeddedSource is GEN-EMBEDS. The finding only informs: nodes search the file themselves before they serve it.
+// checkEmbeddedSource searches the file for source code, and adds GEN-EMBEDS. The finding only informs. Nodes go by the result of the
+// search, which is stored with the verdict.
 func (s *subject) checkEmbeddedSource() {
 	const effect = "so debuggers can download it only with a token that may read sources"
-	if s.quality[catalog.QualitySources] {
-		if found, _ := embedded.HasSource(context.Background(), s.in, s.size); found { // s.in remembers errors
-			s.add("GEN-EMBEDS", 0, "embeds source code, "+effect)
-		}
-	} else if what := embedded.Incidental(s.in, s.size); what != "" {
+	found, err := embedded.HasSource(s.in.ctx, s.in, s.size)
+	if err != nil { // the result stays unknown, and s.in remembers the error
+		return
+	}
+	s.sourceSearch = catalog.SourceSearch{Version: embedded.Version, Found: found}
+	if !found {
+		return
+	}
+	if what := embedded.Incidental(s.in, s.size); what != "" && !s.quality[catalog.QualitySources] {
 		s.add("GEN-EMBEDS", 0, "embeds source code (%s), "+effect, what)
+	} else {
+		s.add("GEN-EMBEDS", 0, "embeds source code, "+effect)
 	}
 }

@@ -39,6 +39,7 @@ type remembered struct {
 	Programs []program
 	Coverage catalog.Coverage
 	Notes    []note
+	Search   catalog.SourceSearch
 }
 
 type rememberedFinding struct {
@@ -124,6 +125,7 @@ func (s *subject) freeze() *remembered {
 		return nil
 	}
 	r := &remembered{SHA256: s.SHA256, Variant: Variant(s.File), Identity: s.Identity, Quality: s.qualities(), Facts: facts, Programs: s.programs, Coverage: s.coverage}
+	r.Search = s.sourceSearch
 	for _, l := range s.found {
 		r.Found = append(r.Found, rememberedFinding{l.Finding, l.off, l.dwarf6})
 	}
@@ -133,7 +135,7 @@ func (s *subject) freeze() *remembered {
 // thaw returns the subject that the check of f would return. A remembered file is explicit, so it is not ignored.
 func (r *remembered) thaw(f File) *subject {
 	s := newSubject(f)
-	s.Identity, s.notes = r.Identity, r.Notes
+	s.Identity, s.notes, s.sourceSearch = r.Identity, r.Notes, r.Search
 	for _, q := range r.Quality {
 		s.gives(q)
 	}

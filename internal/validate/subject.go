@@ -32,6 +32,8 @@ type subject struct {
 	coverage catalog.Coverage
 	found    []located
 	notes    []note // of earlier packages
+
+	sourceSearch catalog.SourceSearch
 }
 
 func newSubject(f File) *subject {

@@ -347,6 +347,7 @@ func (p *pkg) report() Report {
 			rep.Ignored = append(rep.Ignored, s.No)
 		} else {
 			fr.Keys, fr.Quality, fr.Coverage = slices.Clone(s.Keys), s.qualities(), s.coverage
+			fr.SourceSearch = s.sourceSearch
 		}
 		rep.Files = append(rep.Files, fr)
 	}

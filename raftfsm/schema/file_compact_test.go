@@ -69,8 +69,14 @@ func rowWithSystems() schema.FileRow {
 	return schema.FileRow{FileFacts: schema.FileFacts{Path: "App", Token: 1, Report: &catalog.FileReport{Kind: catalog.KindMachO, IDs: ids}}}
 }
 
+// rowWithSearch needs that level too.
+func rowWithSearch(search catalog.SourceSearch) schema.FileRow {
+	return schema.FileRow{FileFacts: schema.FileFacts{Path: "app", Token: 1, Report: &catalog.FileReport{Kind: catalog.KindELF, SourceSearch: search}}}
+}
+
 func TestCompactRowsReadLikeJSON(t *testing.T) {
-	for _, row := range append(sampleRows(), rowWithSystems()) {
+	for _, row := range append(sampleRows(), rowWithSystems(),
+		rowWithSearch(catalog.SourceSearch{Version: 1}), rowWithSearch(catalog.SourceSearch{Version: 255, Found: true})) {
 		compact, plain := row.EncodeCompact(), row.Encode()
 		if got, want := schema.DecodeFile(compact), schema.DecodeFile(plain); !reflect.DeepEqual(got, want) {
 			t.Errorf("DecodeFile = %q, want %q", got.Encode(), want.Encode())
@@ -103,11 +109,12 @@ func TestCompactRowsGolden(t *testing.T) {
 // Unlike JSON, the compact encoding would silently drop a new field.
 func TestCompactRowsCoverAllFields(t *testing.T) {
 	for typ, want := range map[reflect.Type]int{
-		reflect.TypeFor[catalog.FileReport](): 8,
-		reflect.TypeFor[catalog.IDs]():        5,
-		reflect.TypeFor[catalog.RankedKey]():  2,
-		reflect.TypeFor[catalog.Coverage]():   2,
-		reflect.TypeFor[symid.Key]():          4,
+		reflect.TypeFor[catalog.FileReport]():   9,
+		reflect.TypeFor[catalog.SourceSearch](): 2,
+		reflect.TypeFor[catalog.IDs]():          5,
+		reflect.TypeFor[catalog.RankedKey]():    2,
+		reflect.TypeFor[catalog.Coverage]():     2,
+		reflect.TypeFor[symid.Key]():            4,
 	} {
 		if typ.NumField() != want {
 			t.Errorf("%v has %d fields, but package filefacts knows %d; extend it at a new feature level", typ, typ.NumField(), want)

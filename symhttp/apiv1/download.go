@@ -27,7 +27,7 @@ type FileSender interface {
 
 // A SourceFinder knows which pushed files embed source code. *debugger.Handler implements it.
 type SourceFinder interface {
-	EmbedsSource(ctx context.Context, blob catalog.Digest) (bool, error)
+	EmbedsSource(ctx context.Context, file catalog.Candidate) (bool, error)
 }
 
 // Downloads returns the route from which people download the files of a package. A key cannot do this, because it leads to the best
@@ -74,7 +74,7 @@ func (h downloads) file(rq *symhttp.Request) error {
 	if salvages && validate.IsCorrupt(f.Findings) {
 		return errmsg.Errorf(catalog.ErrConflict, "file %d of package %s is corrupt: only intact files can be downloaded", no, id)
 	}
-	withheld, err := isWithheld(ctx, h.sender, p.Product, f)
+	withheld, err := isWithheld(ctx, h.sender, p.Package, f)
 	if err != nil {
 		return err
 	}
@@ -100,15 +100,15 @@ func requireGood(p catalog.Package) error {
 	return nil
 }
 
-// isWithheld reports whether the request in ctx must not get a file of a product, because it may not read source code.
-func isWithheld(ctx context.Context, finder SourceFinder, product string, f catalog.File) (bool, error) {
-	if !access.ScopeOf(ctx).HidesSourcesOf(product) {
+// isWithheld reports whether the request in ctx must not get a file of a package, because it may not read source code.
+func isWithheld(ctx context.Context, finder SourceFinder, p catalog.Package, f catalog.File) (bool, error) {
+	if !access.ScopeOf(ctx).HidesSourcesOf(p.Product) {
 		return false, nil
 	}
 	if mayBeSource(f) {
 		return true, nil
 	}
-	return finder.EmbedsSource(ctx, f.SHA256)
+	return finder.EmbedsSource(ctx, catalog.Candidate{Package: p.ID, File: f.No, Digest: f.SHA256})
 }
 
 func mayBeSource(f catalog.File) bool {

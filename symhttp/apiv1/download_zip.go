@@ -122,7 +122,7 @@ func (h zipDownloads) selectFiles(ctx context.Context, p catalog.Package, withSo
 		}
 		listed += len(page.Files)
 		for _, f := range page.Files {
-			withheld, err := isWithheld(ctx, h.entries, p.Product, f)
+			withheld, err := isWithheld(ctx, h.entries, p, f)
 			if err != nil {
 				return nil, err
 			}

@@ -2,8 +2,10 @@ package debugger
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -19,8 +21,25 @@ import (
 	"symkeep/symhttp/gate"
 )
 
-// A pushed file that embeds source code is closed together with the sources. The catalog does not know which files do, so each node
-// searches a blob when a request that may not read sources first asks for it, and remembers the result in memory.
+// A pushed file that embeds source code is closed together with the sources. Validation records which files do. Older packages and
+// upstreams' files have no such record, so a node searches them when a request that may not read sources first asks for one, and stores
+// the result.
+
+// Verdicts has what validation has recorded. *raftfsm.FSM implements it.
+type Verdicts interface {
+	// SourceSearch returns the zero value if it has no result for the file.
+	SourceSearch(file catalog.Candidate) (catalog.SourceSearch, error)
+}
+
+// A ResultCache stores small results about blobs on the disk.
+type ResultCache interface {
+	// Get returns nil if there is no intact entry.
+	Get(blob catalog.Digest, variant string) []byte
+	Put(blob catalog.Digest, variant string, entry []byte) error
+}
+
+// searchVariant names the results of this version of the search in the ResultCache.
+var searchVariant = fmt.Sprint("embedded source ", embedded.Version)
 
 const (
 	maxScans = 2 // at a time, which leaves room for the other searches of the store
@@ -32,14 +51,48 @@ const (
 
 // EmbedsSource reports whether a pushed file embeds source code. If ctx ends first, the search continues for later calls. The error
 // wraps catalog.ErrUnavailable.
-func (d *Handler) EmbedsSource(ctx context.Context, blob catalog.Digest) (bool, error) {
-	return d.embedsSourceIn(ctx, d.store, blob)
+func (d *Handler) EmbedsSource(ctx context.Context, file catalog.Candidate) (bool, error) {
+	if embeds, ok := d.knownToEmbed(file); ok {
+		return embeds, nil
+	}
+	return d.embedsSourceIn(ctx, d.store, file.Digest)
+}
+
+// knownToEmbed returns the result that is in memory or in the catalog. ok is false if the file has to be searched.
+func (d *Handler) knownToEmbed(file catalog.Candidate) (embeds, ok bool) {
+	if embeds, ok = d.embeddings.get(file.Digest); ok || d.cfg.Verdicts == nil || file.Package == "" {
+		return embeds, ok
+	}
+	recorded, err := d.cfg.Verdicts.SourceSearch(file)
+	if err != nil || recorded.Version != embedded.Version {
+		return false, false
+	}
+	d.embeddings.put(file.Digest, recorded.Found)
+	return recorded.Found, true
 }
 
 func (d *Handler) embedsSourceIn(ctx context.Context, store *deliver.Store, blob catalog.Digest) (bool, error) {
-	embeds, err := d.embeddings.await(ctx, blob, func() (bool, error) { return d.scan(store, blob) })
+	embeds, err := d.embeddings.await(ctx, blob, func() (bool, error) { return d.recallOrScan(store, blob) })
 	if err != nil {
 		return false, errmsg.Errorf(catalog.ErrUnavailable, "blob %s: cannot tell yet whether it embeds source code: %w", blob, err)
+	}
+	return embeds, nil
+}
+
+// recallOrScan returns the stored result for a blob, or else searches it and stores the result.
+func (d *Handler) recallOrScan(store *deliver.Store, blob catalog.Digest) (bool, error) {
+	if d.cfg.Results == nil {
+		return d.scan(store, blob)
+	}
+	if embeds, err := strconv.ParseBool(string(d.cfg.Results.Get(blob, searchVariant))); err == nil {
+		return embeds, nil
+	}
+	embeds, err := d.scan(store, blob)
+	if err != nil {
+		return false, err
+	}
+	if err := d.cfg.Results.Put(blob, searchVariant, strconv.AppendBool(nil, embeds)); err != nil {
+		d.server.Log().Debug("cannot cache result of search for source code", "err", err)
 	}
 	return embeds, nil
 }
@@ -80,7 +133,7 @@ func (d *Handler) withholds(rc *fasthttp.RequestCtx, file catalog.Candidate) (bo
 	if allowed, err := d.gate.MayReadSourcesIn(d.base, rc, file.Package); allowed || err != nil {
 		return false, err
 	}
-	return d.withholdsBlob(rc, d.store, file.Digest)
+	return d.withholdsFile(rc, d.store, file)
 }
 
 // withholdsForeign is withholds for a file from an upstream. The source code on public servers is no secret.
@@ -88,19 +141,19 @@ func (d *Handler) withholdsForeign(rc *fasthttp.RequestCtx, f *upstream.File) (b
 	if !d.cfg.Upstreams.ClosesSources(f) {
 		return false, nil
 	}
-	return d.withholdsBlob(rc, d.foreign, f.Digest)
+	return d.withholdsFile(rc, d.foreign, catalog.Candidate{Digest: f.Digest})
 }
 
-func (d *Handler) withholdsBlob(rc *fasthttp.RequestCtx, store *deliver.Store, blob catalog.Digest) (bool, error) {
+func (d *Handler) withholdsFile(rc *fasthttp.RequestCtx, store *deliver.Store, file catalog.Candidate) (bool, error) {
 	if gate.MayReadSources(rc) {
 		return false, nil
 	}
-	if embeds, ok := d.embeddings.get(blob); ok { // without the cost of a timer
+	if embeds, ok := d.knownToEmbed(file); ok { // without the cost of a timer
 		return embeds, nil
 	}
 	ctx, cancel := context.WithTimeout(d.base, scanWait)
 	defer cancel()
-	return d.embedsSourceIn(ctx, store, blob)
+	return d.embedsSourceIn(ctx, store, file.Digest)
 }
 
 // NoteEmbedded marks the answers whose files some debuggers cannot download, because they embed source code.
@@ -116,7 +169,7 @@ func (d *Handler) NoteEmbedded(ctx context.Context, answers []api.FindResponse) 
 			if !f.Served || !mayEmbed || ctx.Err() != nil {
 				continue
 			}
-			if embeds, _ := d.EmbedsSource(ctx, f.Digest); embeds { // an error only costs the note
+			if embeds, _ := d.EmbedsSource(ctx, f.Candidate); embeds { // an error only costs the note
 				answers[i].EmbedsSource = true
 			}
 		}

@@ -66,6 +66,9 @@ type Config struct {
 	Cache *blobstore.Cache
 	// EmbedsSource searches a file for source code. Default nil: embedded.HasSource runs in this process.
 	EmbedsSource func(ctx context.Context, r io.ReaderAt, size int64) (bool, error)
+	// Verdicts and Results save most of those searches. Default nil: each file is searched once after a start.
+	Verdicts Verdicts
+	Results  ResultCache
 	// Fingerprint hashes the code of a file. Only Handler.Fingerprint needs it.
 	Fingerprint func(ctx context.Context, r io.ReaderAt, size int64) (fingerprint.Fingerprint, error)
 	// Upstreams has the files of other symbol servers. Default nil: a miss of the Locator is final.

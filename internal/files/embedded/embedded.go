@@ -21,6 +21,10 @@ import (
 	"symkeep/internal/symfile/wasm"
 )
 
+// Version identifies what HasSource finds. Results are stored with it, and are ignored if it differs. So increase it with every change,
+// here or in a parser, that finds source code in more files. Otherwise nodes keep serving those files to everybody.
+const Version = 1
+
 // maxUnpacked bounds a PDB or assembly that has to be decompressed into memory. A larger one is assumed to contain source code.
 const maxUnpacked = 128 << 20
 

@@ -6,6 +6,7 @@ package filefacts
 
 import (
 	"errors"
+	"math"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/symid"
@@ -24,14 +25,14 @@ type Facts struct {
 const (
 	withoutReport = 1
 	withReport    = 2
-	withSystems   = 3 // a report whose IDs each end with their system; from feature level 21 on, and only if one of them has a system
+	extended      = 3 // a report with systems and a search for source code; from feature level 21 on, and only if it has one of them
 )
 
 var errMalformed = errors.New("truncated or malformed compact row")
 
 // IsCompact reports whether data is in this encoding, as opposed to JSON.
 func IsCompact(data []byte) bool {
-	return len(data) > 0 && data[0] >= withoutReport && data[0] <= withSystems
+	return len(data) > 0 && data[0] >= withoutReport && data[0] <= extended
 }
 
 // Append appends the encoded facts to dst. The fields that catalog scans need come first.
@@ -40,8 +41,8 @@ func Append(dst []byte, f Facts) []byte {
 	switch {
 	case f.Report == nil:
 		e.number(withoutReport)
-	case f.Report.HasSystem():
-		e.number(withSystems)
+	case f.Report.IsExtended():
+		e.number(extended)
 		e.summary(f.Report, true)
 	default:
 		e.number(withReport)
@@ -82,7 +83,7 @@ func Cut(data []byte) (f Facts, rest []byte, err error) {
 	return f, d.data, d.err
 }
 
-// Summary decodes only the Kind, Arch, Quality and IDs of the report. They are empty if there is no report.
+// Summary decodes only the Kind, Arch, Quality, IDs and SourceSearch of the report. They are empty if there is no report.
 func Summary(data []byte) (r catalog.FileReport, err error) {
 	d := decoder{data: data}
 	if d.hasReport() {
@@ -107,8 +108,8 @@ func (d *decoder) hasReport() bool {
 		d.fail()
 	}
 	format := d.number()
-	d.hasSystems = format == withSystems
-	return format == withReport || d.hasSystems
+	d.isExtended = format == extended
+	return format == withReport || d.isExtended
 }
 
 // paths reads the file's path and source path.
@@ -118,8 +119,8 @@ func (d *decoder) paths() (path, source string) {
 	return path, d.text()
 }
 
-// summary appends the kind, architecture, qualities and IDs of r.
-func (e *encoder) summary(r *catalog.FileReport, hasSystems bool) {
+// summary appends the kind, architecture, qualities, IDs and source search of r.
+func (e *encoder) summary(r *catalog.FileReport, isExtended bool) {
 	e.text(string(r.Kind))
 	e.text(r.Arch)
 	e.number(uint64(len(r.Quality)))
@@ -132,13 +133,16 @@ func (e *encoder) summary(r *catalog.FileReport, hasSystems bool) {
 		e.text(ids.BuildID)
 		e.text(ids.DebugID)
 		e.text(ids.CodeID)
-		if hasSystems {
+		if isExtended {
 			e.text(ids.System)
 		}
 	}
+	if isExtended {
+		e.search(r.SourceSearch)
+	}
 }
 
-// summary reads a report's kind, architecture, qualities and IDs.
+// summary reads a report's kind, architecture, qualities, IDs and source search.
 func (d *decoder) summary() (r catalog.FileReport) {
 	r.Kind = catalog.FileKind(d.text())
 	r.Arch = d.text()
@@ -153,11 +157,33 @@ func (d *decoder) summary() (r catalog.FileReport) {
 		ids.BuildID = d.text()
 		ids.DebugID = d.text()
 		ids.CodeID = d.text()
-		if d.hasSystems {
+		if d.isExtended {
 			ids.System = d.text()
 		}
 	}
+	if d.isExtended {
+		r.SourceSearch = d.search()
+	}
 	return r
+}
+
+// search appends twice the version of a search, plus one if it has found source code.
+func (e *encoder) search(s catalog.SourceSearch) {
+	n := 2 * uint64(s.Version)
+	if s.Found {
+		n++
+	}
+	e.number(n)
+}
+
+// search reads the result of a search for source code.
+func (d *decoder) search() catalog.SourceSearch {
+	n := d.number()
+	if n/2 > math.MaxUint8 {
+		d.fail()
+		return catalog.SourceSearch{}
+	}
+	return catalog.SourceSearch{Version: uint8(n / 2), Found: n%2 == 1}
 }
 
 // details appends the file number, coverage and keys of r.

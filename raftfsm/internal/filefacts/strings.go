@@ -109,7 +109,7 @@ func (e *encoder) hex(form int, digits string) {
 
 // A decoder returns zero values after its first error.
 type decoder struct {
-	hasSystems bool // see withSystems
+	isExtended bool // see extended
 
 	data    []byte
 	history history

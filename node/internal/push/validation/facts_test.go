@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/files/embedded"
 	"symkeep/internal/validate"
 	"symkeep/node/nodetest/clustertest"
 	"symkeep/raftfsm"
@@ -51,6 +52,29 @@ func TestLayoutWaitsForTheRaise(t *testing.T) {
 			at := slices.IndexFunc(found, func(f catalog.Finding) bool { return f.Code == validate.CodeNoLines })
 			if at < 0 || found[at].HasLayout() != f.FSM.Raised() || found[at].Parts("").Accept != "app tiny.stripped" {
 				t.Errorf("findings at level %d = %+v, want one that can be accepted, with a layout only after the raise", level, found)
+			}
+		})
+	}
+}
+
+func TestSourceSearchWaitsForTheRaise(t *testing.T) {
+	for level, want := range map[int]catalog.SourceSearch{raftfsm.PreviousFeature: {}, raftfsm.MaxFeature: {Version: embedded.Version}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := &farm{Cluster: clustertest.NewAt(t, level), t: t}
+			id := f.push("app", "tiny.stripped", validate.CodeNoLines)
+			f.start()
+			f.expect(catalog.StateFailed, id)
+			stored, err := f.FSM.File(id, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			file := catalog.Candidate{Package: id, Digest: stored.SHA256}
+			if got, err := f.FSM.SourceSearch(file); got != want || err != nil {
+				t.Errorf("SourceSearch at level %d = %+v, %v, want %+v", level, got, err, want)
+			}
+			file.Digest[0]++
+			if got, err := f.FSM.SourceSearch(file); got.Version != 0 || err != nil {
+				t.Errorf("SourceSearch for other content = %+v, %v, want no result", got, err)
 			}
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
-	"symkeep/internal/store/blobstore"
 	"symkeep/internal/validate"
 	"symkeep/node/internal/child"
 	"symkeep/node/internal/cluster/livepeers"
@@ -104,5 +103,5 @@ func (v *Validator) storeResults(files []child.File) func(child.Result) {
 // Erase removes the stored results for the blobs that retired selects. Results contain names and other texts from the files.
 func (v *Validator) Erase(retired func(catalog.Digest) bool) { v.known.Erase(retired) }
 
-// Cache returns the stored results, for the store that shares the disk with them.
-func (v *Validator) Cache() blobstore.Evictable { return v.known }
+// Cache returns the stored results. The store shares the disk with them, and later searches for source code add theirs.
+func (v *Validator) Cache() *VerdictCache { return v.known }

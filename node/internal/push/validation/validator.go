@@ -270,6 +270,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	if v.fsm.PredatesProtection(p.OpenedIndex) {
 		for i := range report.Files {
 			report.Files[i].IDs = catalog.WithoutSystems(report.Files[i].IDs)
+			report.Files[i].SourceSearch = catalog.SourceSearch{}
 		}
 	}
 	if !v.fsm.Raised() {

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -49,6 +50,9 @@ You cannot allow the errors marked with *, because no debugger could use such a 
 that has no lookup key.
 `
 
+// firmwareAdvice matches the instructions that several codes share. The page links to the recipe instead of repeating them.
+var firmwareAdvice = regexp.MustCompile(`; for firmware, first add .* will not boot`)
+
 // rendered is the page about findings.
 func rendered() string {
 	b := &strings.Builder{}
@@ -64,7 +68,8 @@ func rendered() string {
 		if c.Fixed != "" {
 			severity += " *"
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.Code, severity, cell(c.Summary), cell(c.Advice))
+		advice := firmwareAdvice.ReplaceAllString(c.Advice, "; for firmware, first [change the linker script](recipes.md#firmware), or the device may not boot")
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.Code, severity, cell(c.Summary), cell(advice))
 	}
 	return b.String()
 }

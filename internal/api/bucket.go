@@ -22,6 +22,9 @@ type BucketStatus struct {
 	// Unreachable is set if the node that has answered cannot use the backup location.
 	Unreachable bool `json:"unreachable,omitempty"`
 
+	// Advisories have the parts of the problem of the node that has answered, which is also the text of its alarm.
+	Advisories Advisories `json:"advisories,omitempty"`
+
 	// Space is set for a backup directory that the cluster writes to, unless its file system reports no size.
 	Space *BackupSpace `json:"space,omitempty"`
 
@@ -54,7 +57,7 @@ const NotBackingUpPrefix = catalog.NotBackingUpPrefix
 // NeedsTakeOver returns the state with its default advice. A plain take-over is always safe to recommend, because it changes
 // nothing if it would leave packages behind.
 func NeedsTakeOver(reason string) *NotBackingUp {
-	return &NotBackingUp{Reason: reason, Before: "unless this is a recovery drill, stop any other cluster that uses the bucket", Command: "symkeep bucket take-over --yes"}
+	return &NotBackingUp{Reason: reason, Before: "unless this is a recovery drill, stop any other cluster that uses the backup location", Command: "symkeep bucket take-over --yes"}
 }
 
 // Problem describes the state without the advice.

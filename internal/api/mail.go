@@ -10,6 +10,9 @@ type ClusterMail struct {
 	URL  string   `json:"url,omitempty"` // of the cluster, as mails print it
 
 	HasAlarmRule bool `json:"has_alarm_rule,omitempty"` // a notification rule sends alarms
+
+	// SetupProblems says, by node name, what a node lacks to send notifications, such as a mail relay.
+	SetupProblems map[string]string `json:"setup_problems,omitempty"`
 }
 
 // MailRequest is POST /api/v1/cluster/mail: it replaces what is set here. A list that is

@@ -45,7 +45,7 @@ func (s *Share) Status() Status {
 	case r.problem != "":
 		st.Problem = fmt.Sprintf("the share %s %s", s.cfg.Dir, r.problem)
 	case st.Stalled >= s.cfg.Stall:
-		st.Problem = fmt.Sprintf("the share %s is behind, and has made no progress for over %.0f minutes: check its disk, the bucket, and the connection to the other nodes",
+		st.Problem = fmt.Sprintf("the share %s is behind, and has made no progress for over %.0f minutes: check its disk, the backup location, and the connection to the other nodes",
 			s.cfg.Dir, s.cfg.Stall.Minutes())
 	}
 	return st

@@ -24,6 +24,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
@@ -104,6 +105,9 @@ func (s *Service) Status() api.BucketStatus {
 		st.WaitingSeconds = int64(s.Catalog.ClusterTime()-s.Replicator.OldestWaiting()) / 1000
 	}
 	st.Problems = s.withNodeProblems(st.Problems, st.NotBackingUp)
+	if err := s.Link.Err(); err != nil {
+		st.Advisories.Add(err.Error(), errmsg.RemedyOf(err))
+	}
 	return st
 }
 

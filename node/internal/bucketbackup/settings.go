@@ -59,7 +59,7 @@ func (s *Service) SetBucket(ctx context.Context, r api.SetBucketRequest) (st api
 		return st, err
 	}
 	set := c.Settings
-	audit.Describe(ctx, "set the bucket to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
+	audit.Describe(ctx, "set the backup location to %s (keep_local_ms %d, allow_unversioned %t)", set.URL, set.KeepLocalMillis, set.AllowUnversioned)
 	return s.ClearExpiry(ctx)
 }
 
@@ -197,7 +197,7 @@ func (s *Service) RemoveBucket(ctx context.Context, r api.RemoveBucketRequest) (
 		return st, err
 	}
 	if r.LoseFiles {
-		audit.Describe(ctx, "removed the bucket %s, which had the only copy of %d blobs", b.URL, b.OnlyCopies)
+		audit.Describe(ctx, "removed the backup location %s, which had the only copy of %d blobs", b.URL, b.OnlyCopies)
 	}
 	return s.Status(), nil
 }

@@ -23,7 +23,29 @@ func (s *Service) ShowMail(context.Context) (api.ClusterMail, error) {
 	}
 	settings := s.cfg.Catalog.Settings()
 	hasAlarmRule := slices.ContainsFunc(settings.NotifyRules, catalog.NotifyRule.WantsAlarms)
-	return api.ClusterMail{From: settings.MailFrom, To: append([]string{}, settings.MailTo...), URL: settings.URL, HasAlarmRule: hasAlarmRule}, nil
+	return api.ClusterMail{
+		From: settings.MailFrom, To: append([]string{}, settings.MailTo...), URL: settings.URL, HasAlarmRule: hasAlarmRule,
+		SetupProblems: s.setupProblems(),
+	}, nil
+}
+
+// setupProblems returns what each node lacks to send notifications. Alarms follow a change of the settings only after SetupPoll, so
+// this node checks itself now.
+func (s *Service) setupProblems() map[string]string {
+	problems := map[string]string{}
+	for _, alarm := range s.cfg.Catalog.Alarms() {
+		if alarm.Code == catalog.AlarmNotifySetup {
+			problems[s.cfg.Members.NameOf(alarm.Node)] = alarm.Text
+		}
+	}
+	if s.worker.Load() == nil {
+		return problems
+	}
+	delete(problems, s.cfg.Name)
+	if missing := s.Missing(); missing != "" {
+		problems[s.cfg.Name] = missing
+	}
+	return problems
 }
 
 // SetMail changes who is told. An address that replaces another one gets its queued messages.

@@ -154,3 +154,18 @@ func TestRetryOfDroppedNotices(t *testing.T) {
 		wantQueue(2, catalog.NoticePending, catalog.NoticePending)
 	})
 }
+
+// TestMailReportsMissingRelay expects the problem at once, before the node has raised its alarm.
+func TestMailReportsMissingRelay(t *testing.T) {
+	testService(t, func(t *testing.T, s *Service, _ *leadertest.Node) {
+		if err := s.Enter("ee50550c-a0eb-43a6-bf9e-c8cace594155"); err != nil {
+			t.Fatal(err)
+		}
+		for _, to := range [][]string{{"ops@example.org"}, {}} {
+			got, err := s.SetMail(t.Context(), api.MailRequest{From: new("symkeep@example.org"), To: &to})
+			if err != nil || len(got.SetupProblems) != len(to) {
+				t.Errorf("setup problems with the recipients %q = %q, %v, want %d", to, got.SetupProblems, err, len(to))
+			}
+		}
+	})
+}

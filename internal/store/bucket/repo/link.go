@@ -140,7 +140,7 @@ type failure struct {
 	first, last time.Time
 }
 
-// Note records the result of work. The first error of a series stays, so that the text of an alarm does not change all the time.
+// Note records the result of work. The first error of a series stays while its remedy applies, so that the text of an alarm does not change all the time.
 func (l *Link) Note(w Work, err error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, ErrNoBucket) {
 		return
@@ -198,6 +198,9 @@ func (f failure) repeated(err error) failure {
 	if needsOperator(err) && !needsOperator(f.err) {
 		f = failure{}
 	}
+	if needsOperator(err) && errmsg.RemedyOf(err) != errmsg.RemedyOf(f.err) { // as when a missing directory is back, but empty
+		f.err = err
+	}
 	return failure{cmp.Or(f.err, err), cmp.Or(f.first, time.Now()), time.Now()}
 }
 
@@ -209,20 +212,40 @@ func needsOperator(err error) bool {
 
 // Problem returns why this node cannot use the bucket, or an empty text. failing is also true if an outage has only just begun.
 func (l *Link) Problem() (text string, failing bool) {
+	failing, err := l.worstFailure()
+	if err != nil {
+		text = errmsg.Line(err)
+	}
+	return text, failing
+}
+
+// Err returns the error that Problem describes, or nil.
+func (l *Link) Err() error {
+	if l == nil {
+		return nil
+	}
+	_, err := l.worstFailure()
+	return err
+}
+
+func (l *Link) worstFailure() (failing bool, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.failures, func(_ Work, f failure) bool { return time.Since(f.last) > forgetAfter })
 	for _, w := range slices.Sorted(maps.Keys(l.failures)) {
-		if f := l.failures[w]; f.needsAlarm() {
-			return fmt.Sprintf("%s failed: %s", w, errmsg.Line(f.err)), true
+		switch f := l.failures[w]; {
+		case w == Reach && needsOperator(f.err): // such an error explains itself
+			return true, f.err
+		case f.needsAlarm():
+			return true, fmt.Errorf("%s failed: %w", w, f.err)
 		}
 	}
 	for _, d := range slices.SortedFunc(maps.Keys(l.stuck), func(a, b catalog.Digest) int { return slices.Compare(a[:], b[:]) }) {
 		if f := l.stuck[d]; f.needsAlarm() {
-			return fmt.Sprintf("%s failed: %s", Upload, errmsg.Line(f.err)), true
+			return true, fmt.Errorf("%s failed: %w", Upload, f.err)
 		}
 	}
-	return "", len(l.failures)+len(l.stuck) > 0
+	return len(l.failures)+len(l.stuck) > 0, nil
 }
 
 // Fails reports whether one of some kinds of work fails because the bucket refuses this node or does not answer it.

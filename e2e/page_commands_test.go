@@ -37,7 +37,7 @@ func TestPageCommands(t *testing.T) {
 	})
 
 	var commands []string
-	for _, path := range []string{"", "login", "find", "connect", "tokens", "notifications", "cluster"} {
+	for _, path := range []string{"", "login", "find", "connect", "tokens", "notifications", "cluster", "settings"} {
 		_, page := get(t, n, "/ui/"+path)
 		for _, m := range printedCommand.FindAllStringSubmatch(string(page), -1) {
 			commands = append(commands, ciVariable.ReplaceAllString(strings.TrimSuffix(html.UnescapeString(m[1]), "'"), "7"))

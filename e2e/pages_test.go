@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 		{"find", "/ui/find?q=" + strings.TrimPrefix(missing, "/"), "app.pdb"},
 		{"missing-symbol", missing, "app.pdb"},
 		{"missing", "/ui/missing", "app.pdb"},
-		{"retention", "/ui/retention?rules=last%3D1", "last=1"},
+		{"retention", "/ui/retention?rules=last%3D1", "keep the newest build"},
 		{"usage", "/ui/usage", "Storage"},
 		{"connect", "/ui/connect", "DEBUGINFOD_URLS"}, // the page opens on the browser's operating system
 		{"upload", "/ui/upload", "Upload"},
@@ -58,6 +58,8 @@ func TestPages(t *testing.T) {
 			{"delete", "/ui/packages/delete?product=hello", "Delete 1 package"},
 			{"retry", "/ui/packages/retry?state=failed", "1 failed package"},
 			{"search", "/ui/find?q=HELL", "File names"},
+			{"backups", "/ui/backups", "Set up backups"},
+			{"settings", "/ui/settings", "Cluster URL"},
 			{"tokens", "/ui/tokens", "New token"},
 			{"notifications", "/ui/notifications", "Queue"},
 			{"audit", "/ui/audit", "pushed a package"},
@@ -242,9 +244,10 @@ func testKeyboard(t *testing.T, tab tab, n *node) {
 // testSetup does the open steps of the setup that Overview names. The backup goes through another node.
 func testSetup(t *testing.T, tab tab, n, other *node) {
 	tab.TB = t
-	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"]//p[contains(., "No backup has been recorded")]`),
+	tab.do("set a recipient", chromedp.Navigate(n.url()+"/ui/"), chromedp.WaitVisible(`//*[@id="overview"]//li[contains(., "No backup has been recorded")]`),
 		chromedp.Click(`//a[.="Set a recipient"]`), chromedp.SendKeys(`[action$="/mail"] [name=to]`, "ops@example.org"),
-		chromedp.SendKeys(`[action$="/mail"] [name=from]`, "symkeep@example.org"+kb.Enter), chromedp.WaitVisible(".notice.good"))
+		chromedp.SendKeys(`[action$="/mail"] [name=from]`, "symkeep@example.org"+kb.Enter), shows(".notice.warn", "are saved"))
+	defer mustRun(t, 0, "", "cluster", "mail", "set", "--to", "", "--server", n.url()) // without a relay, recipients raise an alarm
 	mustRun(t, 0, "", "backup", "save", filepath.Join(t.TempDir(), "backup"), "--blobs", t.TempDir(), "--server", other.url())
 	eventually(t, "only the failed push is left", func() error {
 		_, page := get(t, n, "/ui/")
@@ -267,15 +270,15 @@ func testUndo(t *testing.T, tab tab, n *node, id string) {
 func testRules(t *testing.T, tab tab, n *node) {
 	tab.TB = t
 	field := func(rule, name string) string { return fmt.Sprintf(`//strong[.=%q]/..//input[@name=%q]`, rule, name) }
-	tab.do("add a rule", chromedp.Navigate(n.url()+"/ui/retention"), chromedp.SendKeys(field("New rule", "days"), "2w"+kb.Enter),
+	tab.do("add a rule", chromedp.Navigate(n.url()+"/ui/retention"), chromedp.SendKeys(field("Your own rule", "days"), "2w"+kb.Enter),
 		chromedp.WaitVisible(field("Rule 1", "days")+`[@value="14"]`))
-	tab.do("add a rule that keeps nothing", chromedp.SendKeys(field("New rule", "product"), "My Game"+kb.Enter), chromedp.WaitVisible("#error-2"))
+	tab.do("add a rule that keeps nothing", chromedp.Click("#add-rule > summary"), chromedp.SendKeys(field("Your own rule", "product"), "My Game"+kb.Enter), chromedp.WaitVisible("#error-2"))
 	tab.do("correct it", chromedp.Click(field("Rule 2", "forever")), chromedp.Click(`//button[.="Up"]`), chromedp.WaitVisible(`//button[.="Save these rules"]`))
 	save := chromedp.Click(`//button[.="Save these rules"]`)
-	tab.do("edit after the preview", chromedp.SetValue(field("Rule 2", "days"), "21"), save, chromedp.WaitVisible(`//li[contains(., "younger than 21 days")]`))
+	tab.do("edit after the preview", chromedp.SetValue(field("Rule 2", "days"), "21"), save, shows(".meaning", "younger than 21 days"))
 	mustRun(t, 0, "", "retention", "set", "--server", n.url(), "product=other forever")
 	tab.do("save after someone else", save, chromedp.WaitVisible(`//div[@id="replaced"]//li[contains(., "Product other")]`))
-	tab.do("save", save, chromedp.WaitVisible(`//p[.="Saved the retention rules."]`))
+	tab.do("save", save, chromedp.WaitVisible(`//p[.="Saved the retention rules."]`), chromedp.Click(`//summary[.="Totals for each rule and product"]`))
 	if _, after, _ := strings.Cut(tab.text("#rules"), `product="My Game" forever`); !strings.Contains(after, "days=21") {
 		t.Errorf("want the rule for My Game first:\n%s", tab.text("#rules"))
 	}

@@ -89,10 +89,12 @@ const (
 func (o admin) editInTwoTabs() {
 	o.do("edit", o.open("notifications"), chromedp.SetValue(recipientsField, "ann@example.org"), chromedp.SetValue(senderField, "symkeep@example.org"))
 	o.another().do("save in another tab", o.open("notifications"), chromedp.SetValue(recipientsField, "bob@example.org"),
-		chromedp.SendKeys(senderField, "symkeep@example.org"+kb.Enter), shows(".notice.good", "Saved"))
+		chromedp.SendKeys(senderField, "symkeep@example.org"+kb.Enter), shows(".notice.warn", "are saved"))
 	save := chromedp.Click(`//button[.="Save"]`)
 	o.do("save the first tab", toFront, save, shows(".notice.bad", "Someone else has changed"), shows("form .warn", "bob@example.org"))
-	o.do("save it knowingly", save, shows(".notice.good", "Saved"), chromedp.WaitVisible(recipientsField+`[value="ann@example.org"]`))
+	o.do("save it knowingly", save, shows(".notice.warn", "are saved"), chromedp.WaitVisible(recipientsField+`[value="ann@example.org"]`))
+	o.do("the warning stays", chromedp.Reload(), chromedp.WaitNotPresent(".notice"), shows(".message.warn", "no mail relay"))
+	o.run("cluster", "mail", "set", "--to", "") // ends the alarm about the relay
 }
 
 func (o admin) correctUpload() {
@@ -111,15 +113,19 @@ func (o admin) correctUpload() {
 func (o admin) outliveLogin() {
 	const urlField = `[action$="/address"] [name=url]`
 	save := chromedp.Click(`[action$="/address"] button`)
-	o.do("edit the URL", o.open("cluster"), chromedp.Click(`//summary[.="Change the URL"]`), chromedp.SetValue(urlField, o.node.url()+"/ui/cluster#settings"))
+	o.do("open the cluster", o.open("cluster"), shows("#cluster .message.good", "healthy"))
+	settings := o
+	settings.tab = o.another()
+	settings.do("edit the URL after an old link", o.open("cluster"), script(`location.hash = "settings"`), shows("h1", "Settings"), chromedp.Click(`//summary[.="Change the URL"]`),
+		chromedp.SetValue(urlField, o.node.url()+"/ui/cluster#settings"))
 	o.do("watch the security policy", script(`window.violations = []; addEventListener("securitypolicyviolation", (e) => violations.push(e.violatedDirective))`))
 	o.endLogin()
-	o.do("the page notices", save, shows("#failure", "Your login has ended"), shows("#stale", "Your login has ended"),
-		chromedp.WaitNotVisible("#cluster .message.good"))
+	settings.do("the form notices", save, shows("#failure", "Your login has ended"))
+	o.do("the live page notices", toFront, shows("#stale", "Your login has ended"), chromedp.WaitNotVisible("#cluster .message.good"))
 	o.logInAgain()
 	o.do("the page recovers", chromedp.WaitNotVisible("#stale"), shows("#cluster .message.good", "healthy"))
 	if violations := evaluate[[]string](o.tab, "violations"); len(violations) > 0 {
 		o.Errorf("updating the page violates the content security policy: %q", violations)
 	}
-	o.do("the form has kept its input", save, shows(".notice.good", "Saved the cluster URL "+o.node.url()+"."))
+	settings.do("the form has kept its input", toFront, save, shows(".notice.good", "Saved the cluster URL "+o.node.url()+"."))
 }

@@ -99,7 +99,9 @@ var listPages = map[string]map[string]exportCheck{
 var pagesWithoutLists = []string{
 	"GET /ui/static/{name}", "GET /ui/manual/{name...}", "GET /ui/login", "GET /ui/upload", "GET /ui/{unknown...}", "GET /ui/connect/test", "GET /ui/connect/ca.crt",
 	"GET /ui/connect", // its test shows the latest requests, which no node keeps
-	"GET /ui/crashes", // an empty form; its results are those of /ui/find
+	"GET /ui/backups",
+	"GET /ui/settings", // its table has one row for each upstream, on one page
+	"GET /ui/crashes",  // an empty form; its results are those of /ui/find
 }
 
 // TestEveryPageIsInListPages makes sure that TestLongLists includes new pages.

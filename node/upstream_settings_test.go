@@ -65,7 +65,8 @@ func TestUpstreamsForOperators(t *testing.T) {
 		n.misses(late)
 		finds(late, api.AnswerNeverSeen, "upstream vendor is down: no response")
 		finds(offered.lookup(), api.AnswerUpstream, "served by upstream vendor")
-		pages.want("/ui/cluster", nil, "The cluster is healthy", "Upstream vendor is down on")
+		pages.want("/ui/cluster", nil, "The cluster is healthy")
+		pages.want("/ui/settings", nil, "Upstream vendor is down on")
 		if got, err := settings.TestUpstreams(ctx, api.TestUpstreamsRequest{}); err != nil || got.Passed {
 			t.Errorf("test of an upstream that hangs = %+v, %v", got, err)
 		}

@@ -22,10 +22,16 @@ const copiesTime = 2 * time.Second
 type clusterView struct {
 	api.ClusterStatus
 	Copies *api.RunningCopies // nil if they are not counted yet
-	Steps  []string           // what to do if the cluster is not healthy
-	Mail   api.ClusterMail
-	Backup backupView
-	Others []string // addresses of this page on other nodes, in case this node stops
+	Others []string           // addresses of this page on other nodes, in case this node stops
+
+	Problems      []string // why the cluster is not healthy, apart from its alarms
+	Steps         []string // what to do about them
+	BackupFailing bool
+}
+
+// NeedsAttention reports whether the page begins in red. An alarm counts even if the cluster is healthy in spite of it.
+func (v clusterView) NeedsAttention() bool {
+	return !v.Healthy && !v.Replicating || len(v.Alarms) > 0 || v.BackupFailing
 }
 
 func (u *UI) cluster(r request) (*Page, error) {
@@ -36,11 +42,7 @@ func (u *UI) cluster(r request) (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	mail, err := u.api.Mail(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	v := clusterView{ClusterStatus: st, Mail: mail, Backup: newBackupView(st)}
+	v := clusterView{ClusterStatus: st, Problems: problemsBesideAlarms(st), BackupFailing: newBackupView(st).Failing}
 	var down []api.NodeStatus
 	for _, n := range st.Nodes {
 		if !n.Running() {
@@ -53,16 +55,24 @@ func (u *UI) cluster(r request) (*Page, error) {
 	if c, _ := copies(waitCtx); c != nil && c.Away == len(down) {
 		v.Copies = c
 	}
-	v.Steps = nextSteps(st, down)
-	alarms := alarmTable(st)
-	if len(down) > 0 {
-		alarms.Empty = "There are no alarms yet. One is raised if a node stays down outside a maintenance window."
+	if len(v.Problems) > 0 {
+		v.Steps = nextSteps(st, down)
 	}
-	tables := []*Table{nodeTable(st), alarms}
-	if len(st.Upstreams) > 0 {
+	tables := []*Table{nodeTable(st), alarmTable(st)}
+	if r.exporting() { // scripts may use the address from before the table moved to the Settings page
 		tables = append(tables, upstreamTable(st.Upstreams))
 	}
-	return &Page{Title: "Cluster", Template: "cluster", Content: v, Tables: tables}, nil
+	return &Page{Title: "Cluster", Template: "cluster", Content: v, Tables: tables, Scripts: []string{"cluster.js"}}, nil
+}
+
+// problemsBesideAlarms returns the reasons why the cluster is not healthy, except for those that quote an alarm.
+func problemsBesideAlarms(st api.ClusterStatus) []string {
+	if st.Replicating {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(st.Reasons), func(reason string) bool {
+		return slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool { return api.MakesUnhealthy(a.Code) && strings.HasSuffix(reason, a.Text) })
+	})
 }
 
 // nextSteps returns the first steps of docs/operations.md for a cluster that is not healthy.
@@ -87,10 +97,13 @@ func nextSteps(st api.ClusterStatus, down []api.NodeStatus) (steps []string) {
 			fmt.Sprintf("If the repair takes longer, run `symkeep cluster maintenance on %s --for 4h`.", n.Name),
 			fmt.Sprintf("If it will not come back, `symkeep cluster remove %s` shows what removing it would do.", n.Name))
 	}
-	if len(steps) == 0 {
+	switch {
+	case len(steps) > 0:
+		return steps
+	case st.Under > 0 && !st.Paused:
 		return []string{"Missing replicas are re-created automatically. If this message persists, run `symkeep cluster check` for advice."}
 	}
-	return steps
+	return []string{"Run `symkeep cluster check` for advice."}
 }
 
 // scheme returns http or https, depending on how the visitor connected.
@@ -103,7 +116,7 @@ func scheme(r *http.Request) string {
 
 func nodeTable(st api.ClusterStatus) *Table {
 	t := &Table{ID: "nodes", Caption: "Nodes", Columns: []string{"Node", "State", "Role", "Zone", "Version", "Disk used", "Free", "Copies", "To repair", "Address"},
-		Minor: []string{"Version", "To repair", "Address"}}
+		Minor: []string{"Zone", "Version", "Copies", "To repair", "Address"}}
 	for _, n := range st.Nodes {
 		role := n.Role
 		if n.ID == st.Leader {
@@ -130,6 +143,9 @@ func nodeState(n api.NodeStatus) Cell {
 	case n.State == "dead" && n.Maintenance == 0:
 		c.Mark = "bad"
 	}
+	if n.State == "suspect" {
+		c.Text, c.Data = "not responding", n.State
+	}
 	if !n.Running() && n.LastContact >= 0 {
 		c.Note = "last seen " + render.Duration(time.Duration(n.LastContact)*time.Millisecond) + " ago"
 	}
@@ -143,11 +159,19 @@ func nodeState(n api.NodeStatus) Cell {
 }
 
 func alarmTable(st api.ClusterStatus) *Table {
-	t := &Table{ID: "alarms", Caption: "Alarms", Columns: []string{"Node", "Code", "Since", "Text"}, Empty: "There are no alarms."}
+	t := &Table{ID: "alarms", Caption: "Alarms", Columns: []string{"Node", "Code", "Since", "Text"}}
 	for _, a := range slices.Backward(st.Alarms) {
-		t.Rows = append(t.Rows, []Cell{text(nodeName(st, a.Node)), {Text: string(a.Code), Mark: "bad"}, stamp(a.At), {Text: sentence(a.Text), Data: a.Text, Prose: true}})
+		t.Rows = append(t.Rows, []Cell{text(nodeName(st, a.Node)), {Text: string(a.Code), Mark: "bad"}, stamp(a.At), {Text: alarmMessage(st, a.Text), Data: a.Text, Prose: true}})
 	}
 	return t
+}
+
+// alarmMessage returns the text of an alarm as sentences. Its remedy gets a line of its own if the status has its parts.
+func alarmMessage(st api.ClusterStatus, text string) string {
+	if st.Bucket != nil {
+		text = twoLines(st.Bucket.Advisories.Of(text))
+	}
+	return sentence(text)
 }
 
 // nodeName returns the name of a member, or the id of a node that was removed.
@@ -174,6 +198,3 @@ func (u *UI) clearAlarms(r request) (outcome, error) {
 	o.Text = "Cleared " + render.Count(len(shown), "alarm") + ". An alarm is raised again if the problem persists."
 	return o, nil
 }
-
-// ReplicasKept describes the number of replicas of each file.
-func (v clusterView) ReplicasKept() string { return render.Replicas(v.Replicas, len(v.Nodes)) }

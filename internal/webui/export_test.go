@@ -25,7 +25,7 @@ var exportPages = []string{
 	"/ui/", "/ui/releases", "/ui/releases?product=app", "/ui/releases?product=app&version=1.2",
 	"/ui/packages", "/ui/packages/" + string(pageID), "/ui/packages/delete?product=app", "/ui/packages/retry",
 	"/ui/modules/app.pdb", "/ui/find?q=app", "/ui/missing", "/ui/connect?test=4102444800000",
-	"/ui/cluster", "/ui/usage", "/ui/retention", "/ui/tokens", "/ui/notifications", "/ui/audit",
+	"/ui/cluster", "/ui/settings", "/ui/usage", "/ui/retention", "/ui/tokens", "/ui/notifications", "/ui/audit",
 }
 
 var exportLink = regexp.MustCompile(`href="([^"]*export=csv[^"]*)" aria-label`)

@@ -29,11 +29,13 @@ var tabs = []tab{
 	{"Connect", []section{{connectPath, "Connect", ""}}},
 	{"Admin", []section{
 		{clusterPath, "Cluster", catalog.RoleReader},
+		{backupsPath, "Backups", catalog.RoleReader},
 		{"/ui/usage", "Storage", catalog.RoleReader},
 		{retentionPath, "Retention", catalog.RoleReader},
 		{notificationsPath, "Notifications", catalog.RoleOperator},
 		{tokensPath, "Tokens", catalog.RoleOperator},
 		{"/ui/audit", "Audit log", catalog.RoleOperator},
+		{settingsPath, "Settings", catalog.RoleReader},
 	}},
 }
 

@@ -27,8 +27,8 @@ func TestMenu(t *testing.T) {
 		want string // the end of the menu
 	}{
 		{Root, catalog.RoleOperator, "[Overview] Releases Packages Crashes Missing symbols Connect Admin"},
-		{"/ui/usage", catalog.RoleReader, "[Admin] Cluster [Storage] Retention"},
-		{"/ui/audit", catalog.RoleOperator, "Notifications Tokens [Audit log]"},
+		{"/ui/usage", catalog.RoleReader, "[Admin] Cluster Backups [Storage] Retention Settings"},
+		{"/ui/audit", catalog.RoleOperator, "Notifications Tokens [Audit log] Settings"},
 		{"/ui/packages/01", catalog.RolePusher, "Releases [Packages] Crashes Missing symbols Connect Admin"},
 		{"/ui/login", "", "Connect"},
 	} {

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,6 +18,10 @@ type notificationsView struct {
 	From, To  string
 	Rules     []catalog.NotifyRule
 	AlarmRule bool // one of the rules sends alarms
+
+	Editing        *catalog.NotifyRule // the rule that the visitor has chosen to edit
+	SetupProblems  []string
+	HasUndelivered bool // the last attempt to send a queued notification has failed
 }
 
 // notifications shows who is notified, and the notifications that did not arrive.
@@ -34,23 +39,51 @@ func (u *UI) notifications(r request) (*Page, error) {
 		return nil, err
 	}
 	v := notificationsView{From: mail.From, To: strings.Join(mail.To, ", "), Rules: rules.Rules, AlarmRule: mail.HasAlarmRule}
+	v.SetupProblems = setupProblems(mail)
+	v.HasUndelivered = slices.ContainsFunc(queue.Notices, func(n api.QueuedNotice) bool { return n.Error != "" })
 	queued, err := queueTable(r, queue)
 	if err != nil {
 		return nil, err
 	}
-	tables := []*Table{notifyRuleTable(rules.Rules), queued}
-	return &Page{Title: "Notifications", Template: "notifications", Tables: tables, Content: v}, nil
+	tables := []*Table{notifyRuleTable(r, rules.Rules), queued}
+	p := &Page{Title: "Notifications", Template: "notifications", Tables: tables, Scripts: []string{"unsaved.js"}}
+	if name := r.FormValue("edit"); name != "" {
+		if v.Editing = findRule(rules.Rules, name); v.Editing == nil {
+			err = noSuchRule(name)
+		}
+	}
+	p.Content = v
+	return p, err
 }
 
-func notifyRuleTable(rules []catalog.NotifyRule) *Table {
-	t := &Table{ID: "rules", Caption: "Rules", Columns: []string{"Name", "Product", "Branch", "When", "To"}, Empty: "There are no rules."}
+// setupProblems says which nodes cannot send notifications, and why. Nodes with the same problem share a message.
+func setupProblems(mail api.ClusterMail) (messages []string) {
+	nodes := map[string][]string{} // by problem
+	for _, name := range slices.Sorted(maps.Keys(mail.SetupProblems)) {
+		problem := mail.SetupProblems[name]
+		nodes[problem] = append(nodes[problem], name)
+	}
+	for _, problem := range slices.Sorted(maps.Keys(nodes)) {
+		messages = append(messages, "The setup of "+strings.Join(nodes[problem], ", ")+" is incomplete.\n"+sentence(problem))
+	}
+	return messages
+}
+
+func notifyRuleTable(r request, rules []catalog.NotifyRule) *Table {
+	t := &Table{ID: "rules", Caption: "Rules", Columns: []string{"Name", "Product", "Branch", "When", "To", "Action"},
+		Empty: "There are no rules. Add one to notify a team or a chat about its own products."}
+	if r.exporting() {
+		t.Columns = t.Columns[:len(t.Columns)-1]
+	}
 	for _, rule := range rules {
 		var on []string
 		for _, o := range rule.On {
 			on = append(on, string(o))
 		}
-		t.Rows = append(t.Rows, []Cell{text(rule.Name), text(catalog.FormatNames(rule.ProductPatterns())), text(catalog.FormatNames(rule.BranchPatterns())),
-			text(strings.Join(on, ", ")), {Text: rule.Targets(), Note: strings.Join(rule.Repos, ", ")}})
+		row := []Cell{text(rule.Name), text(catalog.FormatNames(rule.ProductPatterns())), text(catalog.FormatNames(rule.BranchPatterns())),
+			text(strings.Join(on, ", ")), {Text: rule.Targets(), Note: strings.Join(rule.Repos, ", ")},
+			text("Edit or remove").withLink(editRulePath(rule.Name))}
+		t.Rows = append(t.Rows, row[:len(t.Columns)])
 	}
 	return t
 }
@@ -100,8 +133,10 @@ func (u *UI) submitMail(r request) (outcome, error) {
 		return o, err
 	case r.Form.Has("test"):
 		if err := u.sendTest(r, &o.notice); err != nil {
-			o.Errors = append(o.Errors, "No test was sent: "+message(err))
+			o.Errors = append(o.Errors, "No test was sent. "+sentence(message(err)))
 		}
+	case len(mail.To) > 0 && len(mail.SetupProblems) > 0: // the page says why
+		o.notice = notice{Warnings: []string{"The email settings are saved, but messages may not be sent until the setup is complete."}}
 	case len(mail.To) > 0:
 		o.Text += " Send a test to check that email is delivered."
 	}
@@ -128,7 +163,7 @@ func (u *UI) sendTest(r request, n *notice) error {
 		case setsStatus:
 			n.Warnings = append(n.Warnings, "The "+result.Target+" was not tested, because a commit status needs a package.")
 		case result.Error != "":
-			n.Errors = append(n.Errors, "Node "+got.Node+" could not send a test to "+result.Target+": "+cmp.Or(twoLines(result.Parts), result.Error))
+			n.Errors = append(n.Errors, "Node "+got.Node+" could not send a test to "+result.Target+". "+sentence(cmp.Or(twoLines(result.Parts), result.Error)))
 		default:
 			sent = append(sent, result.Target)
 		}
@@ -142,7 +177,7 @@ func (u *UI) sendTest(r request, n *notice) error {
 
 func (u *UI) removeNotifyRule(r request) (outcome, error) {
 	name := r.FormValue("name")
-	o := outcome{Next: notificationsPath, notice: notice{Text: "Removed the rule " + name + "."}}
+	o := outcome{Next: notificationsPath, Back: editRulePath(name), notice: notice{Text: "Removed the rule " + name + "."}}
 	stored, err := u.api.NotifyRules(r.Context())
 	if err != nil {
 		return o, err
@@ -150,8 +185,8 @@ func (u *UI) removeNotifyRule(r request) (outcome, error) {
 	if _, err := u.api.RemoveNotifyRule(r.Context(), api.RemoveNotifyRuleRequest{Name: name}); err != nil {
 		return o, err
 	}
-	if at := slices.IndexFunc(stored.Rules, func(rule catalog.NotifyRule) bool { return rule.Name == name }); at >= 0 {
-		o.Undo = undoWithJSON(notificationsPath+"/restore", "rule", stored.Rules[at])
+	if rule := findRule(stored.Rules, name); rule != nil {
+		o.Undo = undoWithJSON(notificationsPath+"/restore", "rule", rule)
 	}
 	return o, nil
 }

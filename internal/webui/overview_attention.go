@@ -37,7 +37,7 @@ type ownMiss struct {
 // Any reports whether something needs attention.
 func (a attention) Any() bool {
 	return len(a.Problems)+len(a.Failures.Packages)+len(a.Failures.Releases)+len(a.Misses)+len(a.Unknown) > 0 || a.NoRecipient || a.OpenAccess != "" ||
-		a.Kept != "" || a.Backup.Do != "" || a.Backup.Restore != nil
+		a.Kept != "" || len(a.Backup.Problems) > 0 || a.Backup.Restore != nil
 }
 
 // NewFailures returns the failures that the page shows at once.
@@ -87,11 +87,11 @@ func (a *attention) addCluster(st api.ClusterStatus) {
 	}
 }
 
-// otherAlarms describes the alarms that leave the cluster healthy. Nodes with the same alarm share a line.
+// otherAlarms describes the alarms that leave the cluster healthy, except for those about backups. Nodes with the same alarm share a line.
 func otherAlarms(st api.ClusterStatus) (lines []string) {
 	nodes := map[string][]string{} // by the text of the alarm
 	for _, alarm := range st.Alarms {
-		if isReason := len(st.Reasons) > 0 && api.MakesUnhealthy(alarm.Code); !isReason {
+		if isReason := len(st.Reasons) > 0 && api.MakesUnhealthy(alarm.Code); !isReason && !isBackupAlarm(alarm) {
 			nodes[alarm.Text] = append(nodes[alarm.Text], nodeName(st, alarm.Node))
 		}
 	}

@@ -72,7 +72,7 @@ func TestBucketOnPages(t *testing.T) {
 	} {
 		f := wellAPI()
 		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Healthy: true, Bucket: &tt.bucket}
-		for _, page := range []string{Root, clusterPath} {
+		for _, page := range []string{Root, backupsPath} {
 			wantPage(t, f.visit("GET", page), 200, append(tt.want, "!No backup has been recorded")...)
 		}
 	}

@@ -57,17 +57,34 @@ func (v *retentionView) ExcludedTags() []string {
 	return catalog.Settings{}.WithPinTagList(active).ExcludedTags
 }
 
-// Form returns the numbered rows, and an empty row for a new rule.
-func (v *retentionView) Form() []ruleRow {
-	rows := slices.Clone(v.Rows)
-	if len(rows) < catalog.MaxRetentionRules {
-		rows = append(rows, ruleRow{})
-	}
-	for i := range rows {
-		rows[i].No = i + 1
+// Deletes reports whether the rules delete a stored package, now or later.
+func (v *retentionView) Deletes() bool { return v.Delete > 0 || len(v.ByProduct) > 0 }
+
+// A ruleFields is a row as the form shows it.
+type ruleFields struct {
+	ruleRow
+	No      int    // position in the form, from 1
+	IsNew   bool   // the empty row at the end
+	Meaning string // what the rule does; empty without a preview
+}
+
+// Numbered returns the rows of the form.
+func (v *retentionView) Numbered() (rows []ruleFields) {
+	for i, row := range v.Rows {
+		fields := ruleFields{ruleRow: row, No: i + 1}
+		if v.RetentionPreview != nil {
+			fields.Meaning = row.Words()
+		}
+		rows = append(rows, fields)
 	}
 	return rows
 }
+
+// HasRoom reports whether the visitor can add another rule.
+func (v *retentionView) HasRoom() bool { return len(v.Rows) < catalog.MaxRetentionRules }
+
+// NewRow returns the empty row for a new rule.
+func (v *retentionView) NewRow() ruleFields { return ruleFields{No: len(v.Rows) + 1, IsNew: true} }
 
 // tryRules reads the rules that the visitor tries, from the fields of the form or from the parameter rules, which has one rule
 // in each line. It returns nil if the address has no rules.
@@ -81,7 +98,7 @@ func (v *retentionView) tryRules(query url.Values) (_ *[]string, err error) {
 		if v.Rows, err = rowsOfForm(query); err != nil {
 			return nil, err
 		}
-		v.Tried = true
+		v.Rows, v.Tried = withExample(v.Rows, query.Get("example")), true
 		rules, err := rulesOfRows(v.Rows)
 		return &rules, err
 	}
@@ -118,8 +135,11 @@ func (u *UI) retention(r request) (*Page, error) {
 		}
 		counts.Rows = append(counts.Rows, []Cell{rule, number(c.Keep), number(c.Delete)})
 	}
-	packages := &Table{ID: "packages", Caption: "Packages", Columns: []string{"Product", "Version", "Branch", "Decision", "Why", "Rule", "Expires"}, Minor: []string{"Rule"},
+	packages := &Table{ID: "packages", Caption: "Packages", Columns: []string{"Product", "Version", "Branch", "Decision", "Why", "Rule", "Expires"}, Minor: []string{"Branch", "Rule"},
 		Empty: "There are no good packages."}
+	if preview.Delete > 0 {
+		packages.Caption = "Packages, starting with the " + render.Number(preview.Delete) + " to be deleted"
+	}
 	decisions, err := pageOf(r, packages, preview.Listed, previewRows, max(preview.Packages, len(preview.Listed)))
 	if err != nil {
 		return p, err

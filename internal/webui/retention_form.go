@@ -21,9 +21,13 @@ type ruleRow struct {
 	Last, Days, Used         string
 	Forever                  bool
 
-	No    int    // position in the form, from 1
 	Error string // shown below the fields
 	Wrong string // name of the field that Error is about; may be empty
+}
+
+// NeedsRareFields reports whether the form must show the fields that it hides by default.
+func (r ruleRow) NeedsRareFields() bool {
+	return r.Labels+r.Imported+r.Used != "" || r.Forever || r.Error != "" && r.Wrong == ""
 }
 
 // rowsOfForm returns the rows of a submitted form, after the button Up or Remove has changed them. It omits empty rows.
@@ -217,5 +221,21 @@ func (r ruleRow) Words() string {
 			kept = append(kept, f[1]+render.Count(n, "day"))
 		}
 	}
-	return scope + ": keep " + strings.Join(kept, ", and ") + ". Delete the others."
+	return scope + ": keep " + strings.Join(kept, ", and ") + ". Delete the others" + r.exceptions() + "."
+}
+
+// exceptions names the packages that the rule matches, but never deletes.
+func (r ruleRow) exceptions() string {
+	rule := catalog.RetentionRule{Product: r.Product, Imported: catalog.ImportFilter(r.Imported)}
+	var kept []string
+	if rule.Imported != catalog.NotImported && !rule.MayDelete("", true) {
+		kept = append(kept, "imports")
+	}
+	if rule.Applies(catalog.SystemProduct, "") && !rule.MayDelete(catalog.SystemProduct, false) {
+		kept = append(kept, "system libraries")
+	}
+	if len(kept) == 0 {
+		return ""
+	}
+	return ", but never " + strings.Join(kept, " or ")
 }

@@ -81,9 +81,9 @@ func TestRuleFormErrors(t *testing.T) {
 		{Product: ",", Days: "1000"}: {`value="1000"`, "has no value", "!: invalid"},
 	} {
 		page := f.visit("GET", retentionPath+"?"+formOf(ruleRow{Branch: "main", Days: "2w"}, row).Encode())
-		wantPage(t, page, 400, slices.Concat([]string{"Rule 2 is not valid", `value="main"`, `value="2w"`}, want, []string{"New rule", "!Save these rules"})...)
+		wantPage(t, page, 400, slices.Concat([]string{"Rule 2 is not valid", `value="main"`, `value="2w"`}, want, []string{"Your own rule", "!Save these rules"})...)
 	}
-	wantPage(t, f.visit("GET", retentionPath+"?product=app&last=1"), 400, "fields are missing", "!New rule")
+	wantPage(t, f.visit("GET", retentionPath+"?product=app&last=1"), 400, "fields are missing", "!Your own rule")
 	wantPage(t, f.visit("GET", retentionPath+"?"+formOf(make([]ruleRow, 200)...).Encode()), 400, "the limit is 100")
 }
 
@@ -109,9 +109,14 @@ func FuzzRuleForm(f *testing.F) {
 
 func TestRuleWords(t *testing.T) {
 	for text, want := range map[string]string{
-		"last=1":                            "All products: keep the newest build. Delete the others.",
+		"last=1":                            "All products: keep the newest build. Delete the others, but never imports or system libraries.",
 		"product=app forever":               "Product app: keep every package.",
-		"branch=main last=50 days=1 used=7": "All products, branch main: keep the 50 newest builds, and packages younger than 1 day, and packages used within 7 days. Delete the others.",
+		"branch=main last=50 days=1 used=7": "All products, branch main: keep the 50 newest builds, and packages younger than 1 day, and packages used within 7 days. Delete the others, but never imports or system libraries.",
+
+		"product=app last=1":                "Product app: keep the newest build. Delete the others, but never imports.",
+		"product=app imported=yes last=1":   "Product app, imports only: keep the newest build. Delete the others.",
+		"product=s* imported=no last=1":     "Product s*, except imports: keep the newest build. Delete the others, but never system libraries.",
+		"product=system imported=no last=1": "Product system, except imports: keep the newest build. Delete the others.",
 	} {
 		if got := rowsOfRules([]string{text})[0].Words(); got != want {
 			t.Errorf("%s = %q, want %q", text, got, want)

@@ -18,7 +18,7 @@ func TestRetentionPage(t *testing.T) {
 	}
 	for target, saves := range map[string]bool{"/ui/retention": false, "/ui/retention?rules=last%3D1": true} {
 		body := f.visit("GET", target).Body.String()
-		if strings.Contains(body, `formmethod="post"`) != saves || !strings.Contains(body, "Warning: rule 1") || strings.Contains(body, "<script>alert") {
+		if strings.Contains(body, `formmethod="post"`) != saves || !strings.Contains(body, `warn">Rule 1`) || strings.Contains(body, "<script>alert") {
 			t.Errorf("GET %s: want the warning as text, and a form that saves: %t\n%s", target, saves, body)
 		}
 	}
@@ -97,4 +97,48 @@ func TestRetentionSavesWhatItShows(t *testing.T) {
 	f.answers[save] = &api.Error{Status: http.StatusConflict, Code: api.CodeConflict, Message: "someone else has changed them"}
 	wantPage(t, f.submit(retentionPath, saveForm("last=4", ruleRow{Last: "4"})), 409,
 		"Someone else has changed", "Product app: keep every package", `name="revision" value="retention.2"`, `name="last" value="4"`)
+}
+
+func TestRetentionSaveIsBelowPackages(t *testing.T) {
+	for role, want := range map[catalog.Role][]string{
+		catalog.RoleOperator: {"Save these rules", "!requires the operator"},
+		catalog.RoleReader:   {"saving them requires the operator", "!Save these rules", "!Review and save"},
+	} {
+		f := newFakeAPI(role, catalog.StateGood)
+		f.answers["GET /api/v1/whoami"] = api.Identity{Role: role}
+		f.answers["POST /api/v1/cluster/retention/preview"] = api.RetentionPreview{
+			Retention: api.Retention{Rules: []string{"last=1"}}, ByRule: make([]api.RetentionCount, 2), Packages: 2, Delete: 1,
+			Listed: []api.RetentionDecision{{Package: pageID, Product: "shop", Version: "0.9", Delete: true}},
+		}
+		wantPage(t, f.visit("GET", retentionPath+"?rules=last%3D1"), 200, append([]string{"would delete 1 of 2", `name="last"`, "the 1 to be deleted", "0.9"}, want...)...)
+	}
+}
+
+func TestRetentionExamples(t *testing.T) {
+	for name, want := range map[string]string{
+		"nightlies": "version=*nightly* last=10 days=30", "pull-requests": "label=pr=* days=14", "main": "branch=main last=20 days=90 used=30",
+	} {
+		form := formOf(ruleRow{Product: "typed", Forever: true}, ruleRow{})
+		form.Set("example", name)
+		if got := rulesOfForm(t, form); !slices.Equal(got, []string{"product=typed forever", want}) {
+			t.Errorf("rules with the example %s = %q, want the typed one and %s", name, got, want)
+		}
+		f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
+		for rule, button := range map[string]string{"last=1": `value="` + name, want: `!name="example" value="` + name} {
+			f.answers["POST /api/v1/cluster/retention/preview"] = api.RetentionPreview{Retention: api.Retention{Rules: []string{rule}}, ByRule: make([]api.RetentionCount, 2)}
+			wantPage(t, f.visit("GET", retentionPath), 200, button)
+		}
+	}
+}
+
+// TestRareRuleFields expects that a field is never hidden while it has a value.
+func TestRareRuleFields(t *testing.T) {
+	const open = "<details open><summary>More options"
+	f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
+	for rule, want := range map[string]string{
+		"product=a branch=b version=c last=1 days=2": "!" + open, "label=a=b last=1": open, "imported=yes last=1": open, "used=1": open, "forever": open,
+	} {
+		f.answers["POST /api/v1/cluster/retention/preview"] = api.RetentionPreview{Retention: api.Retention{Rules: []string{rule}}, ByRule: make([]api.RetentionCount, 2)}
+		wantPage(t, f.visit("GET", retentionPath), 200, want)
+	}
 }

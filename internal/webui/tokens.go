@@ -2,17 +2,24 @@ package webui
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const tokensPath = "/ui/tokens"
+
+// electionTime is how long the page waits for the tokens before it checks that the cluster has a leader.
+const electionTime = time.Second
 
 var tokenScripts = []string{"tokens.js"}
 
@@ -27,7 +34,7 @@ type tokensView struct {
 func (tokensView) Roles() []tokenRole { return tokenRoles }
 
 func (u *UI) tokens(r request) (*Page, error) {
-	list, err := u.api.Tokens(r.Context())
+	list, err := u.listTokens(r)
 	if errors.Is(err, catalog.ErrUnavailable) { // the form keeps its input
 		return &Page{Title: "Tokens", Template: "tokens", Scripts: tokenScripts, Content: tokensView{}}, err
 	}
@@ -43,7 +50,7 @@ func (u *UI) tokens(r request) (*Page, error) {
 		return nil, err
 	}
 	v, operators := tokensView{Open: !s.pushToken}, 0
-	t := &Table{ID: "tokens", Caption: "Tokens", Untitled: true, Empty: "There are no tokens.",
+	t := &Table{ID: "tokens", Caption: "Existing tokens", Empty: "There are no tokens.",
 		Columns: []string{"Label", "Id", "Role", "Products", "Created", "Last used", "Expires", "Action"}, Minor: []string{"Id", "Created"}}
 	if r.exporting() {
 		t.Columns = t.Columns[:len(t.Columns)-1]
@@ -58,7 +65,28 @@ func (u *UI) tokens(r request) (*Page, error) {
 		t.Rows = append(t.Rows, tokenRow(token)[:len(t.Columns)])
 	}
 	v.Last = v.Revoke != nil && v.Revoke.Role == catalog.RoleOperator && !v.Revoke.Expired && operators == 1
-	return &Page{Title: "Tokens", Template: "tokens", Tables: []*Table{t, jobRuleTable(rules.Rules)}, Scripts: tokenScripts, Content: v}, nil
+	p := &Page{Title: "Tokens", Template: "tokens", Tables: []*Table{t, jobRuleTable(rules.Rules)}, Content: v}
+	if v.Revoke == nil { // otherwise the page has no form for a new token
+		p.Scripts = tokenScripts
+	}
+	return p, nil
+}
+
+// listTokens returns the tokens, which the leader has to confirm. The API waits a long time for an election, but the page gives up early
+// if the cluster has no leader.
+func (u *UI) listTokens(r request) (*api.TokensResponse, error) {
+	wait := new(slowAnswer[api.TokensResponse]).request(r.Context(), u.api.Tokens)
+	briefly, cancel := context.WithTimeout(r.Context(), electionTime)
+	defer cancel()
+	if list, err := wait(briefly); list != nil || err != nil {
+		return list, err
+	}
+	if st, err := u.api.Cluster(r.Context()); err == nil && st.Leader == "" {
+		e := &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeUnavailable}
+		e.Reword("Tokens cannot be listed or changed while the cluster has no leader.", remedy.StartMajority.With())
+		return nil, e
+	}
+	return wait(context.WithoutCancel(r.Context()))
 }
 
 func tokenRow(t api.Token) []Cell {
@@ -89,8 +117,7 @@ func productsCell(products []string, noSources bool) Cell {
 }
 
 func jobRuleTable(rules []api.JobRule) *Table {
-	t := &Table{ID: "trust", Caption: "Single sign-on and CI trust rules", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims", "Audience", "Id"}, Minor: []string{"Audience", "Id"},
-		Empty: "There are no rules. CI jobs and people can log in with OpenID Connect: see `symkeep cluster trust add --help`."}
+	t := &Table{ID: "trust", Caption: "Single sign-on and CI trust rules", Columns: []string{"Label", "Role", "Products", "Issuer", "Claims", "Audience", "Id"}, Minor: []string{"Audience", "Id"}}
 	for _, rule := range rules {
 		claims := render.Pairs(rule.Claims)
 		t.Rows = append(t.Rows, []Cell{{Text: cmp.Or(rule.Label, rule.ID), Note: rule.Warning, Prose: rule.Warning != ""}, {Text: string(rule.Role), Mark: "quiet", Note: render.PersonalTokens(rule)},

@@ -1,9 +1,13 @@
 package webui
 
 import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"symkeep/internal/api"
@@ -34,4 +38,39 @@ func TestCreateToken(t *testing.T) {
 	if !slices.ContainsFunc(f.asked, isAsRequested) {
 		t.Errorf("no request for a push-only token that lasts two days: %q", f.asked)
 	}
+}
+
+// slowTokens delays the list of tokens as a node does while it waits for a leader.
+type slowTokens struct{ *fakeAPI }
+
+const tokensDelay = 10 * time.Second
+
+func (s slowTokens) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/api/v1/tokens" {
+		time.Sleep(tokensDelay)
+	}
+	return s.fakeAPI.RoundTrip(r)
+}
+
+// TestSlowTokens expects a quick error without a leader, and that the page waits for a cluster that is only slow.
+func TestSlowTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := wellAPI()
+		f.answers["GET /api/v1/tokens"], f.answers["GET /api/v1/cluster/trust"] = api.TokensResponse{}, api.JobRules{}
+		u := New(api.NewInsideClient(slowTokens{f}), slog.New(slog.DiscardHandler), fakeSessions{}, nil)
+		visit := func() *httptest.ResponseRecorder {
+			w := httptest.NewRecorder()
+			u.ServeHTTP(w, httptest.NewRequest("GET", tokensPath, nil))
+			return w
+		}
+		began := time.Now()
+		wantPage(t, visit(), 503, "has no leader", "Start the nodes that are down", "!There are no tokens")
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the error took %v, want at most 2s", took)
+		}
+		time.Sleep(tokensDelay)
+		synctest.Wait()
+		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Leader: "n1"}
+		wantPage(t, visit(), 200, "There are no tokens")
+	})
 }

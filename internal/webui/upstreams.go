@@ -9,7 +9,7 @@ var healthMarks = map[upstream.Health]string{upstream.HealthUnused: "quiet", ups
 
 // upstreamTable shows the state of each upstream, and what the cluster has cached from it.
 func upstreamTable(states []upstream.State) *Table {
-	t := &Table{ID: "upstreams", Caption: "Upstream servers", Columns: []string{"Upstream", "State", "Cached files", "Size", "Misses", "Failures", "Problem"},
+	t := &Table{ID: "upstreams", Caption: "Upstream servers", Untitled: true, Columns: []string{"Upstream", "State", "Cached files", "Size", "Misses", "Failures", "Problem"},
 		Minor: []string{"Misses", "Failures"}}
 	for _, s := range states {
 		t.Rows = append(t.Rows, []Cell{text(s.Name), {Text: string(s.Health), Mark: healthMarks[s.Health]}, number(int(s.Files)), bytesCell(s.Bytes),

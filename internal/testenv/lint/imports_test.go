@@ -18,7 +18,7 @@ var layers = [][]string{
 		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/freeport",
 		"internal/testenv/fulltest", "internal/testenv/memnet",
 	},
-	{"internal/catalog", "internal/serve/misses", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},
+	{"internal/catalog", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},
 	{
 		"internal/api/upload", "internal/auth/access", "internal/auth/audit", "internal/auth/nodeauth", "internal/auth/oidc",
 		"internal/crash/addrmap", "internal/crash/paste", "internal/crash/profiles", "internal/files/container", "internal/files/distro",
@@ -30,6 +30,7 @@ var layers = [][]string{
 		"internal/api", "internal/files/pool", "internal/files/sourcebundle", "internal/files/srcindex", "internal/files/symstore",
 		"internal/serve/share", "internal/store/blobstore", "internal/store/bucket/repo", "internal/validate",
 	},
+	{"internal/serve/misses"},
 	{
 		"internal/crash/cause", "internal/crash/loaded", "internal/crash/signature", "internal/crash/unwind",
 		"internal/files/extract", "internal/files/walk", "internal/peerapi", "internal/serve/deliver", "internal/serve/ranking",

@@ -124,8 +124,6 @@ func (c *caller) explainRefusal(e *Error) {
 	case e.Remedy.ID == remedy.SendToken: // that is worded for other clients
 		e.Reword(e.Text, remedy.Say(getToken))
 	case !e.Remedy.IsZero():
-	case anonymous && e.Status == http.StatusUnauthorized: // an older node has its advice in the text
-		e.Reword("this request needs a token", remedy.Say(getToken))
 	case anonymous:
 		e.Reword(e.Text, remedy.Say(getToken))
 	case token != nil && token.until != nil:

@@ -4,7 +4,7 @@
 //   - a text that says what happened, and is all that Error returns
 //   - at most one remedy, which says what to do
 //
-// The code that knows the situation best chooses the remedy, so that of an outer error replaces that of its cause.
+// The code that knows the situation best chooses the remedy, so an outer error's remedy replaces its cause's.
 package errmsg
 
 import (
@@ -41,7 +41,7 @@ func (m *message) Unwrap() []error {
 }
 
 // Errorf is like fmt.Errorf for an error of a kind. It keeps the remedy of an error among its arguments, even if that is formatted
-// with %v, and otherwise that of the kind.
+// with %v. Otherwise it has the kind's remedy.
 func Errorf(kind error, format string, args ...any) error {
 	var inherited remedy.Remedy
 	for _, arg := range args {

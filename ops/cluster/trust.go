@@ -102,7 +102,7 @@ func trustAdd(env ops.Env) *cobra.Command {
 			"an optional name, such as the project name. To change a rule, add it under its LABEL with\n" +
 			"--replace.\n\n" +
 			"For CI jobs, use --role push-only. It allows pushing, pinning and release checks. The pusher\n" +
-			"role can also delete and purge releases, and read the source files of all products.\n\n" +
+			"role can also delete and purge releases, and read source files.\n\n" +
 			"A project's rule also matches its pull request jobs. On GitHub, add --claim event_name=push and\n" +
 			"--claim ref=refs/heads/main to accept only pushes to main. On GitLab, add --claim\n" +
 			"ref_protected=true to accept only protected branches.\n\n" +

@@ -38,7 +38,7 @@ func OtherDirectory(dir bucket.URL) error {
 
 // LacksOnlyCopies returns the error for a returning disk without some files that no node has. It wraps bucket.ErrRefused.
 func LacksOnlyCopies(dir bucket.URL) error {
-	return errmsg.New(bucket.ErrRefused, remedy.Say("mount the previous disk again, or run `symkeep bucket take-over --yes` if it is gone for good"),
+	return errmsg.New(bucket.ErrRefused, remedy.Say("mount the previous disk again, or run `symkeep bucket take-over --yes` if that disk is lost"),
 		"%s now contains an older backup, which lacks files that no running node has", dir)
 }
 

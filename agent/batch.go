@@ -133,7 +133,7 @@ func (s *partSender) encodeBatch(ctx context.Context, b batch) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		content, err = u.appendGroup(content[:0], src, 0)
+		content, err = u.appendGroup(content[:0], src, 0, 0)
 		src.Close()
 		if err != nil {
 			return nil, err

@@ -14,6 +14,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/store/packing"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -43,19 +44,38 @@ func (p *push) uploadInParts(ctx context.Context, files []*File) error {
 		window: newWindow(p.cfg.Uploads, p.roundTrip),
 		limit:  newPartLimit(),
 	}
-	encoding := blob.MSZIP
-	if p.cfg.Raw {
-		encoding = blob.Raw
-	}
 	var pending []*partUpload
 	for _, f := range files {
-		pending = append(pending, &partUpload{partSender: sender, file: f, encoding: encoding})
+		pending = append(pending, &partUpload{partSender: sender, file: f, encoding: p.encodingFor(f)})
 	}
 	large, batches := planBatches(pending)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return sender.uploadSingly(gctx, large) })
 	g.Go(func() error { return sender.uploadSingly(gctx, sender.uploadBatches(gctx, batches)) })
 	return g.Wait()
+}
+
+// encodingFor returns the encoding in which a file is uploaded, unless a node rejects that.
+func (p *push) encodingFor(f *File) blob.Encoding {
+	switch {
+	case p.cfg.Raw:
+		return blob.Raw
+	case p.acceptsZstd && f.suitsZstd():
+		return blob.Zstd
+	}
+	return blob.MSZIP
+}
+
+func (f *File) suitsZstd() bool {
+	if f.Size < packing.MinZstdSize {
+		return false
+	}
+	src, err := f.open()
+	if err != nil {
+		return false // the upload reports the error
+	}
+	defer src.Close()
+	return packing.SuitsZstd(src, f.Size)
 }
 
 // uploadSingly uploads each file in requests of its own. It defers files that another push is sending, and polls them after the rest,

@@ -265,6 +265,7 @@ type push struct {
 	roundTrip   time.Duration // of the fastest request before the uploads
 	contention  *contention
 	compressors chan struct{} // semaphore for the groups being read or compressed
+	acceptsZstd bool          // the cluster does
 
 	committing bool // a commit is under way
 	committed  bool
@@ -318,6 +319,7 @@ func (p *push) open(ctx context.Context) error {
 			return err
 		}
 		p.id, p.roundTrip = resp.Package, time.Since(began)
+		p.acceptsZstd = resp.Zstd
 		p.report.Report(Event{Event: EventOpened, Package: p.id, Server: s.Base(), ClusterID: resp.ClusterID})
 		if resp.SimilarProduct != "" {
 			text := fmt.Sprintf("this push creates the product %q, although %q exists; if you meant that one, correct --product", p.cfg.Product, resp.SimilarProduct)

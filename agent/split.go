@@ -45,7 +45,7 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 			}
 			limit := u.limit.current()
 			partIsFull := int64(len(next.body)+size) > limit || pos-next.from > blob.MaxPartRaw
-			if partIsFull {
+			if partIsFull && len(next.body) > 0 { // a zstd block is too large if the limit has shrunk since it was compressed
 				if err := send(next); err != nil {
 					return err
 				}
@@ -68,7 +68,7 @@ func (u *partUpload) split(ctx context.Context, offset int64, send func(part) er
 // firstPiece returns the encoded and uncompressed size of the first piece of p. Parts are split only between pieces. If skip is
 // positive, the node already has that many uncompressed bytes of p.
 func (u *partUpload) firstPiece(p []byte, skip int64) (size, raw int, err error) {
-	if u.encoding == blob.MSZIP {
+	if u.encoding != blob.Raw {
 		return cab.FirstBlock(p)
 	}
 	size = min(len(p), minPartLimit)
@@ -103,7 +103,7 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 			g.done = make(chan struct{})
 			queue = append(queue, g)
 			workers.Go(func() {
-				g.bytes, g.err = u.appendGroup(g.bytes[:0], src, at)
+				g.bytes, g.err = u.appendGroup(g.bytes[:0], src, at, offset)
 				<-u.compressors
 				close(g.done)
 			})
@@ -114,7 +114,7 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 		if g.err != nil {
 			return g.err
 		}
-		if u.encoding == blob.MSZIP {
+		if u.encoding != blob.Raw {
 			done, total := u.uploads.totals()
 			u.report.Report(Event{Event: EventPacking, Path: f.Path, FileDone: min(pos+cab.GroupSize, f.Size), FileSize: f.Size, Done: done, Total: total})
 		}
@@ -126,8 +126,11 @@ func (u *partUpload) eachGroup(ctx context.Context, offset int64, use func(pos i
 	return nil
 }
 
-// appendGroup reads the group at pos, and appends its encoded form to dst.
-func (u *partUpload) appendGroup(dst []byte, src io.ReaderAt, pos int64) ([]byte, error) {
+// appendGroup reads the group at pos, and appends its encoded form to dst. The upload starts at offset.
+//
+// A zstd block cannot be split. So a group of a zstd upload is sent in MSZIP blocks if it would not fit into a part, or if the node
+// already has its beginning.
+func (u *partUpload) appendGroup(dst []byte, src io.ReaderAt, pos, offset int64) ([]byte, error) {
 	buf := hashBuffers.Get().(*[cab.GroupSize]byte)
 	defer hashBuffers.Put(buf)
 	raw := buf[:min(cab.GroupSize, u.file.Size-pos)]
@@ -136,6 +139,13 @@ func (u *partUpload) appendGroup(dst []byte, src io.ReaderAt, pos int64) ([]byte
 	}
 	if u.encoding == blob.Raw {
 		return append(dst, raw...), nil
+	}
+	if u.encoding == blob.Zstd && pos >= offset {
+		withBlock := cab.AppendZstdBlock(dst, raw)
+		if int64(len(withBlock)-len(dst)) <= u.limit.current() {
+			return withBlock, nil
+		}
+		dst = withBlock[:len(dst)]
 	}
 	return cab.AppendBlocks(dst, raw), nil
 }

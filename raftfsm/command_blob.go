@@ -1,6 +1,10 @@
 package raftfsm
 
-import "symkeep/internal/catalog"
+import (
+	"slices"
+
+	"symkeep/internal/catalog"
+)
 
 // PutReceipts records that members hold verified copies. A receipt counts only for
 // a referenced blob and for holders in the member table. The first packed form
@@ -8,6 +12,10 @@ import "symkeep/internal/catalog"
 // ReceiptsValue.
 type PutReceipts struct {
 	Receipts []catalog.Receipt `json:"receipts"`
+}
+
+func (c PutReceipts) needsRaise() bool {
+	return slices.ContainsFunc(c.Receipts, func(r catalog.Receipt) bool { return r.Packed.Container == catalog.ContainerZstd })
 }
 
 // ReceiptsValue answers PutReceipts, in the order of the receipts.

@@ -246,7 +246,7 @@ func TestGzip(t *testing.T) {
 	a := ask(t, addr, "GET", pdbPath, "Accept-Encoding: deflate, gzip, br, zstd")
 	info := w.info(t, pdb)
 	a.want(t, 200, a.body, map[string]string{
-		"Content-Encoding": "gzip", "Content-Length": strconv.FormatInt(info.GzipSize, 10), "Vary": "Accept-Encoding",
+		"Content-Encoding": "gzip", "Content-Length": strconv.FormatInt(info.EncodedSize, 10), "Vary": "Accept-Encoding",
 		"Etag": fmt.Sprintf(`"%s.%x"`, pdb.Digest, info.PackedSHA256), "Accept-Ranges": "",
 	})
 	z, err := gzip.NewReader(bytes.NewReader(a.body))
@@ -257,7 +257,7 @@ func TestGzip(t *testing.T) {
 		t.Errorf("gunzip = %d bytes and %v, want the %d of the file", len(got), err, len(content))
 	}
 	head := ask(t, addr, "HEAD", pdbPath, "Accept-Encoding: gzip", "Range: bytes=0-5")
-	head.want(t, 200, nil, map[string]string{"Content-Encoding": "gzip", "Content-Length": strconv.FormatInt(info.GzipSize, 10)})
+	head.want(t, 200, nil, map[string]string{"Content-Encoding": "gzip", "Content-Length": strconv.FormatInt(info.EncodedSize, 10)})
 }
 
 // TestGzipThatGrows: bytes that do not shrink are served as they are.
@@ -267,8 +267,8 @@ func TestGzipThatGrows(t *testing.T) {
 	content := make([]byte, 300000)
 	rand.NewChaCha8([32]byte{1}).Read(content)
 	pdb := w.add(t, "foo.pdb", content, pdbKey)
-	if i := w.info(t, pdb); i.GzipSize < i.RawSize {
-		t.Fatalf("random bytes shrank from %d to %d", i.RawSize, i.GzipSize)
+	if i := w.info(t, pdb); i.EncodedSize < i.RawSize {
+		t.Fatalf("random bytes shrank from %d to %d", i.RawSize, i.EncodedSize)
 	}
 	addr := start(t, testConfig(), w.public(t))
 	ask(t, addr, "GET", pdbPath, "Accept-Encoding: gzip").want(t, 200, content, map[string]string{"Content-Encoding": ""})

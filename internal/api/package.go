@@ -34,6 +34,7 @@ type OpenResponse struct {
 	Policy    *catalog.Policy   `json:"policy,omitempty"`  // that the package has
 	Sources   bool              `json:"sources,omitempty"` // as in the request
 	Parts     bool              `json:"parts,omitempty"`   // every node accepts blobs in parts
+	Zstd      bool              `json:"zstd,omitempty"`    // every node accepts parts in the encoding zstd
 
 	// SimilarProduct is set if this package creates its product, and names an existing one that differs only in case or punctuation.
 	SimilarProduct string `json:"similar_product,omitempty"`

@@ -9,6 +9,7 @@ type Container string
 const (
 	ContainerCab  Container = "cab"
 	ContainerGzip Container = "gz"
+	ContainerZstd Container = "zstd" // since feature level 21
 )
 
 // Packed describes the packed bytes of a blob; they are unique per blob and

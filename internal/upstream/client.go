@@ -201,6 +201,9 @@ func (c *Client) send(ctx context.Context, to *url.URL, r Request) (*http.Respon
 	}
 	req.Header.Set("User-Agent", c.env.UserAgent)
 	req.Header.Set("Accept-Encoding", "gzip")
+	if strings.Contains(to.Path, "/buildid/") { // where another site sends large ELF files as zstd
+		req.Header.Set("Accept-Encoding", "gzip, zstd")
+	}
 	req.Header.Set("X-TFS-FedAuthRedirect", "Suppress") // Azure DevOps then answers a bad login with 401, and not with a page
 	c.setRelay(req.Header, r.Relay)
 	if r.Checksum != "" {

@@ -12,6 +12,7 @@ import (
 	"path"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -20,6 +21,13 @@ import (
 	"symkeep/internal/sys/lockfile"
 	"symkeep/internal/validate"
 )
+
+// userAgent tells a node how long this client waits for an upstream, which is as long as Go's default client, and that it can
+// decode zstd responses of several frames.
+const userAgent = "Go-http-client/1.1 symkeep"
+
+// maxZstdWindow is the limit for the content coding zstd (RFC 9659).
+const maxZstdWindow = 8 << 20
 
 // A target is a file to download.
 type target struct {
@@ -78,10 +86,11 @@ func (d *transfer) prepareRequest(err error) http.Header {
 
 // downloadHeader returns the request headers for a download that already has some bytes. checksum is that of a portable PDB, or empty.
 func downloadHeader(have int64, checksum string) http.Header {
-	h := http.Header{"Accept-Encoding": {"gzip"}} // nodes store files in this form, but cannot send ranges of it
+	h := http.Header{"Accept-Encoding": {"gzip, zstd"}} // nodes store files in these forms, but cannot send ranges of them
 	if have > 0 {
 		h = http.Header{"Accept-Encoding": {"identity"}, "Range": {fmt.Sprintf("bytes=%d-", have-1)}} // overlap by one byte in case the file is already complete
 	}
+	h.Set("User-Agent", userAgent)
 	if checksum != "" {
 		h.Set("SymbolChecksum", checksum)
 	}
@@ -93,10 +102,14 @@ func openBody(resp *http.Response, body io.Reader, have int64) (_ io.Reader, fro
 	if resp.StatusCode == http.StatusPartialContent {
 		from = max(0, have-1)
 	}
-	if resp.Header.Get("Content-Encoding") == "gzip" {
-		if body, err = gzip.NewReader(body); err != nil {
-			return nil, 0, api.BrokenDownload(err)
-		}
+	switch resp.Header.Get("Content-Encoding") {
+	case "gzip":
+		body, err = gzip.NewReader(body)
+	case "zstd": // with a concurrency of 1, the decoder starts no goroutine and needs no Close
+		body, err = zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxZstdWindow))
+	}
+	if err != nil {
+		return nil, 0, api.BrokenDownload(err)
 	}
 	return api.Download{Body: body}, from, nil
 }

@@ -33,7 +33,7 @@ type BlobRow struct {
 func (r *BlobRow) IsPacked() bool { return !r.Packed.SHA256.IsZero() }
 
 // Containers are the packed forms. A row contains the position of its form plus one.
-var Containers = []catalog.Container{catalog.ContainerCab, catalog.ContainerGzip}
+var Containers = []catalog.Container{catalog.ContainerCab, catalog.ContainerGzip, catalog.ContainerZstd}
 
 const (
 	blobVersion = 1

@@ -207,8 +207,8 @@ func wanted(rc *fasthttp.RequestCtx, l symid.Lookup, c catalog.Candidate) delive
 	switch ranged := rc.IsGet() && len(rc.Request.Header.Peek("Range")) > 0; {
 	case l.Packed:
 		w.Form, w.Member = deliver.Cabinet, memberName(l, c)
-	case !ranged && acceptsGzip(header(rc, "Accept-Encoding")):
-		w.Form = deliver.Gzip
+	case !ranged:
+		w.Form = acceptedEncodings(rc, l)
 	}
 	return w
 }

@@ -1,26 +1,54 @@
 package debugger
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"symkeep/internal/serve/deliver"
+	"symkeep/internal/symid"
 )
 
-// acceptsGzip reports whether an Accept-Encoding header (RFC 9110 section 12.5.3)
-// names gzip, with a weight above zero and not below that of identity. A bare *
+// acceptedEncodings returns the encodings in which a lookup may be answered.
+func acceptedEncodings(rc *fasthttp.RequestCtx, l symid.Lookup) deliver.Form {
+	offered := header(rc, "Accept-Encoding")
+	var form deliver.Form
+	if accepts(offered, "gzip", "x-gzip") {
+		form |= deliver.Gzip
+	}
+	if fromDebuginfod(l) && accepts(offered, "zstd") && readsAllFrames(rc.UserAgent(), offered) {
+		form |= deliver.Zstd
+	}
+	return form
+}
+
+// readsAllFrames reports whether a client is known to decode a zstd response of several frames. Some HTTP libraries silently stop
+// after the first one. LLVM sends no User-Agent, and neither do some of those libraries, so it is recognized by the way that libcurl
+// lists its encodings. deploy/nginx/symkeep.conf repeats this rule for its cache key.
+func readsAllFrames(agent []byte, offered string) bool {
+	if len(agent) == 0 {
+		return offered == "deflate, gzip, br, zstd" || offered == "deflate, gzip, zstd"
+	}
+	return bytes.Contains(agent, []byte("elfutils/")) || bytes.HasPrefix(agent, []byte("curl/")) || bytes.HasSuffix(agent, []byte("symkeep"))
+}
+
+// accepts reports whether an Accept-Encoding header (RFC 9110 section 12.5.3)
+// has one of the names of an encoding, with a weight above zero and not below that of identity. A bare *
 // does not count: clients exist that send it and decode nothing.
-func acceptsGzip(header string) bool {
-	gzip, identity := -1, -1 // thousandths; -1 is not named
+func accepts(header string, names ...string) bool {
+	wanted, identity := -1, -1 // thousandths; -1 is not named
 	for item := range strings.SplitSeq(header, ",") {
 		coding, params, _ := strings.Cut(item, ";")
-		switch coding = strings.TrimSpace(coding); {
-		case strings.EqualFold(coding, "gzip") || strings.EqualFold(coding, "x-gzip"):
-			gzip = max(gzip, weight(params))
-		case strings.EqualFold(coding, "identity"):
+		switch coding = strings.ToLower(strings.TrimSpace(coding)); {
+		case slices.Contains(names, coding):
+			wanted = max(wanted, weight(params))
+		case coding == "identity":
 			identity = weight(params)
 		}
 	}
-	return gzip > 0 && gzip >= identity
+	return wanted > 0 && wanted >= identity
 }
 
 // weight returns the q parameter in thousandths, 1000 without one, 0 when it is

@@ -36,7 +36,7 @@ func TestAcceptsGzip(t *testing.T) {
 		{"gzipped", false},
 		{"deflate, br", false},
 	} {
-		if got := acceptsGzip(tt.in); got != tt.want {
+		if got := accepts(tt.in, "gzip", "x-gzip"); got != tt.want {
 			t.Errorf("AcceptsGzip(%q) = %v, want %v", tt.in, got, tt.want)
 		}
 	}
@@ -46,11 +46,11 @@ func FuzzAcceptsGzip(f *testing.F) {
 	f.Add("gzip;q=0.5, identity")
 	f.Add("deflate, gzip, br, zstd")
 	f.Fuzz(func(t *testing.T, in string) {
-		got := acceptsGzip(in)
+		got := accepts(in, "gzip", "x-gzip")
 		if got && !strings.Contains(strings.ToLower(in), "gzip") {
 			t.Errorf("AcceptsGzip(%q) = true without the word", in)
 		}
-		if again := acceptsGzip(in + ",deflate"); again != got {
+		if again := accepts(in+",deflate", "gzip", "x-gzip"); again != got {
 			t.Errorf("AcceptsGzip(%q) = %v, with deflate added %v", in, got, again)
 		}
 	})

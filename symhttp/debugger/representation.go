@@ -134,6 +134,9 @@ func (d *Handler) head(rc *fasthttp.RequestCtx, l symid.Lookup, r representation
 	rc.SetStatusCode(status)
 	h.Set("ETag", r.ETag)
 	h.Set("Vary", "Accept-Encoding")
+	if r.Encoding == "zstd" { // every client can use the other forms, so caches need no copy of those for each client
+		h.Set("Vary", "Accept-Encoding, User-Agent")
+	}
 	setCaching(rc, l)
 	if status == http.StatusNotModified {
 		return

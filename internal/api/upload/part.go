@@ -23,12 +23,13 @@ type Encoding string
 const (
 	Raw   Encoding = "raw"
 	MSZIP Encoding = "mszip" // whole blocks of cab.AppendBlocks
+	Zstd  Encoding = "zstd"  // as MSZIP, but a group may also be one block of cab.AppendZstdBlock
 )
 
 // Validate returns an error that wraps catalog.ErrInvalid if the encoding is unknown.
 func (e Encoding) Validate() error {
-	if e != Raw && e != MSZIP {
-		return errmsg.Errorf(catalog.ErrInvalid, "unknown part encoding %.20q, expected %s or %s", e, Raw, MSZIP)
+	if e != Raw && e != MSZIP && e != Zstd {
+		return errmsg.Errorf(catalog.ErrInvalid, "unknown part encoding %.20q, expected %s, %s or %s", e, Raw, MSZIP, Zstd)
 	}
 	return nil
 }

@@ -7,17 +7,28 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/store/cab"
 )
 
 // A Form is the form in which a client wants a blob.
 type Form byte
 
-// Forms.
+// Forms. A client that accepts both encodings wants Gzip|Zstd. Each blob is available in only one of them, and the answer is the file
+// as it is unless that encoding is wanted and smaller.
 const (
-	Raw     Form = iota // the file as it is
-	Gzip                // the file, gzip encoded if that is smaller
-	Cabinet             // the .pd_ file
+	Raw     Form = 0 // the file as it is
+	Gzip    Form = 1 << 0
+	Zstd    Form = 1 << 1
+	Cabinet Form = 1 << 2 // the .pd_ file
 )
+
+// encodedForm returns the encoding in which a container can be sent.
+func encodedForm(c cab.Container) Form {
+	if c == cab.Zstd {
+		return Zstd
+	}
+	return Gzip
+}
 
 // A Variant identifies an answer: a blob, its form, and the name inside a cabinet.
 type Variant struct {
@@ -88,9 +99,9 @@ func (a *Answer) memory() int64 {
 	return int64(fixed + len(a.Data) + len(a.content.head) + perRun*len(a.content.runs))
 }
 
-// Entity tags. The tag of the raw file is its digest, the tag of a cabinet is the packed digest, and the tag of the gzip
+// Entity tags. The tag of the raw file is its digest, the tag of a cabinet is the packed digest, and the tag of an encoded
 // form contains both.
 func rawTag(d catalog.Digest) string          { return `"` + d.String() + `"` }
 func packedTag(p catalog.Digest) string       { return `"` + p.String() + `"` }
-func gzipTag(d, p catalog.Digest) string      { return `"` + d.String() + "." + p.String() + `"` }
+func encodedTag(d, p catalog.Digest) string   { return `"` + d.String() + "." + p.String() + `"` }
 func spanTag(d catalog.Digest, s Span) string { return fmt.Sprintf(`"%s@%d+%d"`, d, s.Off, s.N) }

@@ -56,7 +56,7 @@ func (rep *replica) runContent(form blobstore.Form, size int64) *content {
 	return c
 }
 
-// packedContent describes the body of a cabinet, or the gzip member of a gz container.
+// packedContent describes the body of the packed file.
 func (rep *replica) packedContent() *content {
 	last := rep.runs[len(rep.runs)-1]
 	c := rep.runContent(blobstore.FormPacked, last.Off+int64(last.Size))
@@ -66,12 +66,12 @@ func (rep *replica) packedContent() *content {
 	return c
 }
 
-// gzipContent describes the file as one gzip member.
-func (rep *replica) gzipContent() *content {
-	if rep.info.Container == cab.GZ {
+// encodedContent describes the file as one gzip member, or as zstd frames.
+func (rep *replica) encodedContent() *content {
+	if rep.info.Container != cab.Cab {
 		return rep.packedContent()
 	}
-	return rep.runContent(blobstore.FormGzip, rep.info.GzipSize)
+	return rep.runContent(blobstore.FormGzip, rep.info.EncodedSize)
 }
 
 // describe returns an answer without its bytes.
@@ -84,9 +84,11 @@ func (s *source) describe(v Variant, until time.Time) (*Answer, error) {
 		if v.Form == Cabinet {
 			return rep.describeCabinet(v.Member)
 		}
-		if info := rep.info; info.GzipSize < info.RawSize {
-			tag := gzipTag(s.digest, info.PackedSHA256)
-			return &Answer{RawSize: info.RawSize, Size: info.GzipSize, ETag: tag, Encoding: "gzip", st: s.st, content: rep.gzipContent()}, nil
+		info := rep.info
+		isAccepted := v.Form&encodedForm(info.Container) != 0
+		if isAccepted && info.EncodedSize < info.RawSize {
+			tag, encoding := encodedTag(s.digest, info.PackedSHA256), info.Container.Encoding()
+			return &Answer{RawSize: info.RawSize, Size: info.EncodedSize, ETag: tag, Encoding: encoding, st: s.st, content: rep.encodedContent()}, nil
 		}
 	}
 	c, err := s.rawContent(until)

@@ -1,5 +1,5 @@
-// Package deliver sends blobs to clients. Store.Open returns an Answer, which is the unpacked file, the file with gzip encoding, or
-// a cabinet. Answer.Body writes all of it or a part to a connection.
+// Package deliver sends blobs to clients. Store.Open returns an Answer, which is the unpacked file, the file with gzip or zstd
+// encoding, or a cabinet. Answer.Body writes all of it or a part to a connection.
 //
 // Every download takes the same path, in blocks of about 1 MiB. All requests for a blob share one source, which opens one replica.
 // A source has a stream of blocks for each form: packed blocks are read from the replica, and raw and gzip blocks are made from

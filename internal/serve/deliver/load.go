@@ -121,7 +121,7 @@ func (l *load) derive(buf []byte, run cab.Run, packed []byte) ([]byte, error) {
 	if l.block.stream.layout.Key.Form == blobstore.FormRaw {
 		return l.replica.packed.Inflate(buf, run, packed, l.block.index)
 	}
-	return l.replica.packed.GzipRun(buf, run, packed)
+	return l.replica.packed.EncodeRun(buf, run, packed)
 }
 
 // readPacked reads a packed block from the disk cache, or else from the replica.

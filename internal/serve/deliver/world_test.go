@@ -69,7 +69,7 @@ func describe(raw, packed []byte) testFile {
 	var gzipped []byte
 	in, out := make([]byte, cab.RunRoom), make([]byte, cab.RunRoom)
 	for _, run := range r.Runs() {
-		gzipped = append(gzipped, must(r.GzipRun(out, run, must(r.ReadRun(in, run))))...)
+		gzipped = append(gzipped, must(r.EncodeRun(out, run, must(r.ReadRun(in, run))))...)
 	}
 	return testFile{sha256.Sum256(raw), packed, map[deliver.Form][]byte{deliver.Raw: raw, deliver.Gzip: gzipped, deliver.Cabinet: packed}}
 }

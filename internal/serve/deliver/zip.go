@@ -12,8 +12,8 @@ const (
 	gzipTrailerBytes = 8
 )
 
-// AddToZip writes a blob to a zip archive. It copies the stored deflate stream, so nothing is decompressed or compressed again.
-// After an error, the caller must abandon the archive.
+// AddToZip writes a blob to a zip archive. Nothing is compressed again: the entry is the stored deflate stream, or the
+// uncompressed file if the blob has none. After an error, the caller must abandon the archive.
 func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) error {
 	src := st.sources.join(st, d)
 	defer src.leave()
@@ -27,10 +27,17 @@ func (st *Store) AddToZip(archive *ZipWriter, name string, d catalog.Digest) err
 	if err != nil {
 		return err
 	}
-	deflated := Span{gzipHeaderBytes, rep.info.GzipSize - gzipHeaderBytes - gzipTrailerBytes}
-	r := st.newReader(rep.gzipContent(), deflated)
+	c, method := rep.encodedContent(), uint16(zipMethodDeflate)
+	data := Span{gzipHeaderBytes, c.size - gzipHeaderBytes - gzipTrailerBytes}
+	if encodedForm(rep.info.Container) != Gzip {
+		if c, err = src.rawContent(until); err != nil {
+			return err
+		}
+		method, data = zipMethodStore, Span{0, c.size}
+	}
+	r := st.newReader(c, data)
 	defer r.Close()
 	r.outlastsOutage = true
-	entry := zipEntry{name: name, crc32: rep.info.RawCRC32, size: uint64(rep.info.RawSize), deflatedSize: uint64(deflated.N)}
-	return archive.addDeflated(entry, r)
+	entry := zipEntry{name: name, method: method, crc32: rep.info.RawCRC32, size: uint64(rep.info.RawSize), dataSize: uint64(data.N)}
+	return archive.addEntry(entry, r)
 }

@@ -24,6 +24,7 @@ const (
 	zipVersionZip64   = 45
 	zipMadeOnUnix     = 3<<8 | zipVersionZip64
 	zipFlagUTF8       = 1 << 11
+	zipMethodStore    = 0
 	zipMethodDeflate  = 8
 	zipExtraZip64     = 1
 	zipRegularFile    = 0o100644 << 16
@@ -45,11 +46,12 @@ type ZipWriter struct {
 	directory []byte
 }
 
-// A zipEntry describes a file whose data is already compressed.
+// A zipEntry describes a file whose data is already in the form of its method.
 type zipEntry struct {
-	name               string // shorter than 64 KiB
-	crc32              uint32
-	size, deflatedSize uint64
+	name           string // shorter than 64 KiB
+	method         uint16
+	crc32          uint32
+	size, dataSize uint64
 }
 
 // NewZipWriter starts an archive whose files all have the same modification time.
@@ -73,8 +75,8 @@ func (z *ZipWriter) Add(name string, content []byte) error {
 	if err := deflater.Close(); err != nil {
 		return err
 	}
-	e := zipEntry{name: name, crc32: crc32.ChecksumIEEE(content), size: uint64(len(content)), deflatedSize: uint64(deflated.Len())}
-	return z.addDeflated(e, &deflated)
+	e := zipEntry{name: name, method: zipMethodDeflate, crc32: crc32.ChecksumIEEE(content), size: uint64(len(content)), dataSize: uint64(deflated.Len())}
+	return z.addEntry(e, &deflated)
 }
 
 // Finish writes the central directory. Do not call it after an error: without the directory, zip tools reject the archive.
@@ -110,14 +112,14 @@ func (z *ZipWriter) Finish() error {
 	return z.w.Flush()
 }
 
-// addDeflated writes an entry whose data is already compressed, and records it for the central directory. It uses ZIP64 where
+// addEntry writes an entry with its data, and records it for the central directory. It uses ZIP64 where
 // necessary.
-func (z *ZipWriter) addDeflated(e zipEntry, deflated io.Reader) error {
+func (z *ZipWriter) addEntry(e zipEntry, data io.Reader) error {
 	var localExtra, centralExtra []byte
 	offset := uint32(z.offset)
-	if max(e.size, e.deflatedSize, z.offset) >= math.MaxUint32 {
-		localExtra = zip64Extra(e.size, e.deflatedSize)
-		centralExtra = zip64Extra(e.size, e.deflatedSize, z.offset)
+	if max(e.size, e.dataSize, z.offset) >= math.MaxUint32 {
+		localExtra = zip64Extra(e.size, e.dataSize)
+		centralExtra = zip64Extra(e.size, e.dataSize, z.offset)
 		offset = math.MaxUint32
 	}
 	local := z.appendSharedFields([]byte(zipLocalHeader), e, localExtra)
@@ -134,10 +136,10 @@ func (z *ZipWriter) addDeflated(e zipEntry, deflated io.Reader) error {
 
 	z.directory = append(z.directory, central...)
 	z.entries++
-	z.offset += uint64(len(local)) + e.deflatedSize
+	z.offset += uint64(len(local)) + e.dataSize
 	z.w.Write(local)
 	// Hide bufio's ReadFrom, which would bypass the buffer.
-	_, err := io.CopyN(struct{ io.Writer }{z.w}, deflated, int64(e.deflatedSize))
+	_, err := io.CopyN(struct{ io.Writer }{z.w}, data, int64(e.dataSize))
 	return err
 }
 
@@ -147,14 +149,14 @@ func (z *ZipWriter) appendSharedFields(b []byte, e zipEntry, extra []byte) []byt
 	version := uint16(zipVersionDeflate)
 	if extra != nil {
 		version = zipVersionZip64
-		e.size, e.deflatedSize = math.MaxUint32, math.MaxUint32
+		e.size, e.dataSize = math.MaxUint32, math.MaxUint32
 	}
 	b = le.AppendUint16(b, version)
 	b = le.AppendUint16(b, zipFlagUTF8)
-	b = le.AppendUint16(b, zipMethodDeflate)
+	b = le.AppendUint16(b, e.method)
 	b = le.AppendUint32(b, z.modified)
 	b = le.AppendUint32(b, e.crc32)
-	b = le.AppendUint32(b, uint32(e.deflatedSize))
+	b = le.AppendUint32(b, uint32(e.dataSize))
 	b = le.AppendUint32(b, uint32(e.size))
 	b = le.AppendUint16(b, uint16(len(e.name)))
 	return le.AppendUint16(b, uint16(len(extra)))

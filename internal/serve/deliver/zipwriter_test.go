@@ -46,14 +46,14 @@ func TestZip64(t *testing.T) {
 	zeros := make([]byte, 0xffff)
 	storedBlock := append([]byte{0, 0xff, 0xff, 0, 0}, zeros...) // RFC 1951, section 3.2.4
 	add := func(name string, blocks int) {
-		e := zipEntry{name: name, size: uint64(blocks) * uint64(len(zeros)), deflatedSize: uint64(blocks)*uint64(len(storedBlock)) + 2}
+		e := zipEntry{method: zipMethodDeflate, name: name, size: uint64(blocks) * uint64(len(zeros)), dataSize: uint64(blocks)*uint64(len(storedBlock)) + 2}
 		var parts []io.Reader
 		for range blocks {
 			e.crc32 = crc32.Update(e.crc32, crc32.IEEETable, zeros)
 			parts = append(parts, bytes.NewReader(storedBlock))
 		}
 		parts = append(parts, strings.NewReader("\x03\x00")) // empty final block
-		if err := archive.addDeflated(e, io.MultiReader(parts...)); err != nil {
+		if err := archive.addEntry(e, io.MultiReader(parts...)); err != nil {
 			t.Fatal(err)
 		}
 	}

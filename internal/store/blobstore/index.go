@@ -283,7 +283,7 @@ func (x *index) clear() error {
 	})
 }
 
-// entryV1 is: format byte 1, container byte ('c' or 'g'), packed SHA-256, then
+// entryV1 is: format byte 1, container byte (see containerBytes), packed SHA-256, then
 // i64 big-endian each: packed size, raw size, stored and verified in Unix
 // milliseconds; then the name.
 const (
@@ -291,13 +291,11 @@ const (
 	entryFixed = 2 + 32 + 4*8
 )
 
+var containerBytes = map[catalog.Container]byte{catalog.ContainerCab: 'c', catalog.ContainerGzip: 'g', catalog.ContainerZstd: 'z'}
+
 func encodeEntry(e Entry) []byte {
 	b := make([]byte, 0, entryFixed+len(e.Name))
-	kind := byte('c')
-	if e.Packed.Container == catalog.ContainerGzip {
-		kind = 'g'
-	}
-	b = append(b, entryV1, kind)
+	b = append(b, entryV1, containerBytes[e.Packed.Container])
 	b = append(b, e.Packed.SHA256[:]...)
 	for _, v := range []int64{e.Packed.Size, e.RawSize, e.StoredAt.UnixMilli(), e.VerifiedAt.UnixMilli()} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
@@ -311,8 +309,10 @@ func decodeEntry(d catalog.Digest, b []byte) (Entry, error) {
 			"local index: the entry for blob %s has %d bytes and format %d, expected at least %d bytes and format %d", d, len(b), append(b, 0)[0], entryFixed, entryV1)
 	}
 	e := Entry{Digest: d, Packed: catalog.Packed{SHA256: catalog.Digest(b[2:34]), Container: catalog.ContainerCab}}
-	if b[1] == 'g' {
-		e.Packed.Container = catalog.ContainerGzip
+	for container, letter := range containerBytes {
+		if b[1] == letter {
+			e.Packed.Container = container
+		}
 	}
 	num := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[34+8*i:])) }
 	e.Packed.Size, e.RawSize = num(0), num(1)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"sync"
 )
 
@@ -16,9 +17,34 @@ func AppendBlocks(dst, group []byte) []byte {
 	return e.appendGroup(dst, group)
 }
 
-// FirstBlock returns the length of the CFDATA record at the start of p, and the number of raw bytes that it claims to contain.
-// The error wraps ErrCorrupt.
+// A zstd block is a whole group in an upload: the length of a Zstandard frame, a zero where a CFDATA record has its two sizes, and
+// the frame.
+const zstdBlockPrefix = 8
+
+// AppendZstdBlock is AppendBlocks for a zstd container. It appends one block, which may be a little larger than the group.
+func AppendZstdBlock(dst, group []byte) []byte {
+	start := len(dst)
+	dst = append(dst, make([]byte, zstdBlockPrefix)...)
+	dst = appendZstd(dst, group)
+	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start-zstdBlockPrefix))
+	return dst
+}
+
+func isZstdBlock(p []byte) bool {
+	return len(p) >= zstdBlockPrefix && binary.LittleEndian.Uint32(p[4:]) == 0
+}
+
+// FirstBlock returns the length of the CFDATA record or zstd block at the start of p, and the number of raw bytes that it claims to
+// contain. The error wraps ErrCorrupt.
 func FirstBlock(p []byte) (packed, raw int, err error) {
+	if isZstdBlock(p) {
+		size, rest := int64(binary.LittleEndian.Uint32(p)), p[zstdBlockPrefix:]
+		if size > int64(len(rest)) {
+			return 0, 0, fmt.Errorf("%w: the last %d bytes do not contain a complete zstd frame", ErrCorrupt, len(p))
+		}
+		raw, err = checkZstdFrame(rest[:size])
+		return zstdBlockPrefix + int(size), raw, err
+	}
 	if len(p) >= frameHead {
 		packed, raw = 8+int(binary.LittleEndian.Uint16(p[4:])), int(binary.LittleEndian.Uint16(p[6:]))
 	}
@@ -31,6 +57,9 @@ func FirstBlock(p []byte) (packed, raw int, err error) {
 // An Assembler writes a packed file from blocks that another machine has packed. It decodes each block, and refuses all that a
 // Writer cannot have made, although some readers would accept it. It computes the frame and all hashes itself, so the other machine can
 // send blocks before it has packed the whole file.
+//
+// For a zstd container, each group may arrive as one zstd block, or as CFDATA records, which the Assembler compresses again. The
+// records are small, so they pass any proxy.
 //
 // Between calls, an Assembler has no goroutine, and less than one group in memory. It is not safe for concurrent use.
 type Assembler struct {
@@ -51,7 +80,7 @@ func NewAssembler(f File, o Options) (*Assembler, error) {
 	return &Assembler{w: w}, nil
 }
 
-// Write appends whole blocks. An error is final, and wraps ErrCorrupt if the blocks are wrong.
+// Write appends whole blocks. A zstd block replaces the CFDATA records that its group already has. An error is final, and wraps ErrCorrupt if the blocks are wrong.
 func (a *Assembler) Write(blocks []byte) (int, error) {
 	w := a.w
 	for rest := blocks; w.err == nil && len(rest) > 0; {
@@ -73,11 +102,20 @@ func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if want := min(blockSize, w.layout.RawSize-w.seen); int64(raw) != want {
+	size := w.layout.rawGroup(int(w.seen / GroupSize))
+	want := min(blockSize, w.layout.RawSize-w.seen)
+	if isZstdBlock(p) && w.layout.Container != Zstd {
+		return nil, fmt.Errorf("%w: block at offset %d is a zstd frame, expected MSZIP", ErrCorrupt, w.seen)
+	}
+	if isZstdBlock(p) && want > 0 {
+		w.seen -= w.seen % GroupSize
+		a.partial = a.partial[:0]
+		want = int64(size)
+	}
+	if int64(raw) != want {
 		return nil, fmt.Errorf("%w: block at offset %d has %d uncompressed bytes, expected %d", ErrCorrupt, w.seen, raw, want)
 	}
 	a.partial = append(a.partial, p[:packed]...)
-	size := w.layout.rawGroup(int(w.seen / GroupSize))
 	w.seen += int64(raw)
 	if w.seen%GroupSize != 0 && w.seen < w.layout.RawSize {
 		return p[packed:], nil
@@ -98,12 +136,25 @@ func (a *Assembler) addBlock(p []byte) (rest []byte, err error) {
 // decode strictly decompresses j.packed into j.raw, converts the blocks to the format of container c, and closes j.done.
 func (j *packJob) decode(c Container) {
 	defer close(j.done)
-	z := strictInflaters.Get().(*strictInflater)
-	defer strictInflaters.Put(z)
-	j.err = z.group(Cab, j.raw, j.packed, j.end)
+	if isZstdBlock(j.packed) {
+		j.packed = slices.Delete(j.packed, 0, zstdBlockPrefix)
+		j.err = decodeZstd(j.raw, j.packed)
+	} else {
+		j.err = j.decodeRecords(c)
+	}
 	if j.err == nil {
 		j.convert(c)
 	}
+}
+
+// decodeRecords decodes a group of CFDATA records, and replaces them if container c needs a zstd frame.
+func (j *packJob) decodeRecords(c Container) error {
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
+	if err := z.group(Cab, j.raw, j.packed, j.end); err != nil || c != Zstd {
+		return err
+	}
+	return j.compress(c)
 }
 
 // collect waits for the oldest group, writes it, and hashes its raw bytes.

@@ -6,13 +6,14 @@
 // one MSZIP file, so it can be sent to a debugger as it is. Above, it is a gzip
 // member followed by an index. Both hold the same deflate bytes: groups of
 // GroupSize raw bytes with a history of their own, cut into blocks of 32 KiB.
+// On request, it is a Zstandard frame for each group, followed by that index.
 // A group is the unit of parallel packing, of random access and of checking:
-// its CRC32C is compared before any of its bytes are released. Both containers
+// its CRC32C is compared before any of its bytes are released. All containers
 // describe themselves: sizes, hashes, groups and name are inside.
 //
 // FORMAT.md specifies version 1. The cabinet follows [MS-CAB], the blocks
-// [MS-MCI] and RFC 1951, the gzip member RFC 1952. Offsets count bytes from the
-// start of the file unless said otherwise; integers are little-endian.
+// [MS-MCI] and RFC 1951, the gzip member RFC 1952, the frames RFC 8878.
+// Offsets count bytes from the start of the file unless said otherwise; integers are little-endian.
 //
 // A Reader is safe for concurrent use, a Writer is not. Files, their names on
 // disk, fsync and removal are left to the caller.
@@ -53,18 +54,27 @@ var (
 	ErrClosed    = errors.New("writer is closed")                                    // Write or Close after Close or Abort
 	ErrFormat    = errors.New("not a file compressed by symkeep")                    // no file of ours, or a newer version
 	ErrCorrupt   = errors.New("compressed file is corrupt")                          // ours once, now damaged
-	ErrNoCabinet = errors.New("too large for a CAB file")                            // only gzip and raw bytes are on offer
+	ErrNoCabinet = errors.New("not stored as a CAB file")                            // only the encoded and the raw bytes are on offer
 	ErrRange     = errors.New("range is outside the file")                           // offset or length out of bounds
 )
 
-// Container names the file format around the deflate bytes.
+// Container names the format of a packed file.
 type Container string
 
-// The two containers.
+// The containers.
 const (
-	Cab Container = "cab" // a cabinet, servable as .pd_
-	GZ  Container = "gz"  // a gzip member and an index
+	Cab  Container = "cab"  // a cabinet, servable as .pd_
+	GZ   Container = "gz"   // a gzip member and an index
+	Zstd Container = "zstd" // Zstandard frames and an index
 )
+
+// Encoding returns the HTTP content coding in which a container can be sent without being compressed again.
+func (c Container) Encoding() string {
+	if c == Zstd {
+		return "zstd"
+	}
+	return "gzip"
+}
 
 // Info is what a packed file says of itself.
 type Info struct {
@@ -74,7 +84,7 @@ type Info struct {
 	RawCRC32     uint32   // IEEE, as in the gzip trailer
 	PackedSize   int64    // bytes of the file
 	PackedSHA256 [32]byte // names the packed bytes; FORMAT.md has its definition
-	GzipSize     int64    // bytes of the gzip answer
+	EncodedSize  int64    // bytes of the answer in Container.Encoding
 	Name         string   // member name, the base name of the raw file
 }
 

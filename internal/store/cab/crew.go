@@ -29,7 +29,7 @@ type crew struct {
 	upTo    int64 // raw offset at which the last group may end early
 	window  int   // groups in memory at the same time, 1 to maxWindow
 	workers int   // of which so many are inflated at the same time, at most as many
-	strict  bool  // also fill whole and gzip, and check cabinet blocks
+	strict  bool  // also fill whole and encoded, and check cabinet blocks
 
 	mu      sync.Mutex
 	changed sync.Cond // due, or err
@@ -173,7 +173,7 @@ type inflateJob struct {
 	index       int
 	packed, raw []byte
 	whole       []byte // a copy of the packed group, in a strict run
-	gzip        int    // its deflate bytes in the gzip answer, in a strict run
+	encoded     int    // its bytes in the encoded answer, in a strict run
 	err         error
 }
 
@@ -212,15 +212,6 @@ func (j *inflateJob) inspect(r *Reader) error {
 			return fmt.Errorf("group %d: %w", j.index, err)
 		}
 	}
-	j.gzip = r.gzipLen(j.index, j.packed)
+	j.encoded = encodedLen(r.l.Container, j.packed, r.l.ending(j.index))
 	return nil
-}
-
-// gzipLen returns how many bytes group i adds to the gzip answer. packed are those of
-// the group; in a cabinet its frames have been checked.
-func (r *Reader) gzipLen(i int, packed []byte) int {
-	if r.l.Container != Cab {
-		return len(packed)
-	}
-	return strippedSize(packed, r.l.ending(i))
 }

@@ -85,8 +85,8 @@ func GZOf(raw []byte, name string, groups ...[]byte) []byte {
 	}
 	p = append(p, l.gzipTrailer()...)
 	l.bodySHA = sha256.Sum256(p)
-	l.GzipSize = int64(len(p))
-	l.PackedSize = l.GzipSize + tailSize(len(groups), name)
+	l.EncodedSize = int64(len(p))
+	l.PackedSize = l.EncodedSize + l.tailSize()
 	return append(p, l.tail()...)
 }
 
@@ -97,7 +97,7 @@ func (r *Reader) RangeWorkers(off, n int64, window, workers int) io.ReadCloser {
 	return s
 }
 
-// Gzip returns the gzip forms of all runs as one stream, and the length that the file promises.
+// Gzip returns the encoded forms of all runs as one stream, and the length that the file promises.
 func (r *Reader) Gzip() (io.ReadCloser, int64) {
 	runs := r.Runs()
 	room := min(RunRoom, r.l.PackedSize)
@@ -107,7 +107,7 @@ func (r *Reader) Gzip() (io.ReadCloser, int64) {
 		if err != nil {
 			return nil, err
 		}
-		return r.GzipRun(out, runs[i], p)
+		return r.EncodeRun(out, runs[i], p)
 	}
-	return &groupStream{groups: len(runs), load: load, left: r.l.GzipSize}, r.l.GzipSize
+	return &groupStream{groups: len(runs), load: load, left: r.l.EncodedSize}, r.l.EncodedSize
 }

@@ -179,7 +179,7 @@ func TestAssemblerIsAsStrictAsCabextract(t *testing.T) {
 func FuzzStrictGZ(f *testing.F) {
 	for _, data := range [][]byte{{1}, records(3000, 1), make([]byte, cab.BlockSize+1), random(cab.BlockSize+9, 1)} {
 		p, info := pack(f, containers[1], cab.Options{}, data, len(data))
-		f.Add(p.b[10:info.GzipSize-8], uint32(len(data)-1))
+		f.Add(p.b[10:info.EncodedSize-8], uint32(len(data)-1))
 	}
 	f.Fuzz(func(t *testing.T, group []byte, rawSize uint32) {
 		raw, err := cab.StrictGZGroup(group, int(rawSize%(4*cab.BlockSize)+1))

@@ -155,12 +155,16 @@ type container struct {
 var containers = []container{
 	{cab.Cab, cab.MaxCabRaw, cab.MaxCabFile},
 	{cab.GZ, 0, cab.MaxCabFile},
+	{cab.Zstd, cab.MaxCabRaw, cab.MaxCabFile},
 }
+
+var deflateContainers, zstdContainer = containers[:2], containers[2]
 
 // pack packs data in writes of at most chunk bytes.
 func pack(t testing.TB, c container, o cab.Options, data []byte, chunk int) (*memFile, cab.Info) {
 	t.Helper()
 	o.RawSize = int64(len(data))
+	o.Zstd = c.want == cab.Zstd
 	if o.Name == "" {
 		o.Name = "test.pdb"
 	}

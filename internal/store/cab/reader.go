@@ -53,9 +53,11 @@ func Open(r io.ReaderAt, size int64) (*Reader, error) {
 	case string(magic[:]) == "MSCF":
 		rd.head, err = rd.l.parseHead(r, start, size)
 	case [4]byte(gzHeader[:4]) == magic:
-		err = rd.l.parseTail(r, size)
+		err = rd.l.parseTail(r, size, GZ)
+	case string(magic[:]) == zstdMagic:
+		err = rd.l.parseTail(r, size, Zstd)
 	default:
-		err = fmt.Errorf("%w: starts with % x, expected a CAB or gzip signature", ErrFormat, magic)
+		err = fmt.Errorf("%w: starts with % x, expected a CAB, gzip or zstd signature", ErrFormat, magic)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
@@ -224,20 +226,32 @@ func (r *Reader) deflated(p []byte, i int, end ending) ([]byte, error) {
 
 // unpack gives the result of inflate. It is faster for a whole group that a Writer has packed.
 func (r *Reader) unpack(dst, p []byte, i int) error {
-	if len(dst) == r.l.rawGroup(i) {
-		z := strictInflaters.Get().(*strictInflater)
-		defer strictInflaters.Put(z)
-		if z.group(r.l.Container, dst, p, r.l.ending(i)) == nil {
-			return nil
-		}
+	if len(dst) == r.l.rawGroup(i) && r.l.decodeStrictly(dst, p, i) == nil {
+		return nil
 	}
 	return r.inflate(dst, p, i)
 }
 
+// decodeStrictly decodes all of the packed group i into raw, and accepts only what the format allows.
+func (l *layout) decodeStrictly(raw, packed []byte, i int) error {
+	if l.Container == Zstd {
+		return decodeZstd(raw, packed)
+	}
+	z := strictInflaters.Get().(*strictInflater)
+	defer strictInflaters.Put(z)
+	return z.group(l.Container, raw, packed, l.ending(i))
+}
+
 // inflate fills dst with the first raw bytes of the packed group p, which it spoils.
 // Those of a whole group have to be all there are. It takes whatever RFC 1951 allows,
-// and shares no code with the strict decoder.
+// and shares no code with our own decoder. dst has the capacity of the whole group.
 func (r *Reader) inflate(dst, p []byte, i int) error {
+	if r.l.Container == Zstd {
+		if err := decodeZstd(dst[:r.l.rawGroup(i)], p); err != nil {
+			return fmt.Errorf("group %d: %w", i, err)
+		}
+		return nil
+	}
 	p, err := r.deflated(p, i, final)
 	if err != nil {
 		return err
@@ -289,8 +303,8 @@ func (l *layout) ending(i int) ending { return ending(i+1 == len(l.groups)) }
 
 // bodyEnd returns where the last group ends in the body.
 func (l *layout) bodyEnd() int64 {
-	if l.Container == GZ {
-		return l.GzipSize - gzTrailer
+	if l.Container != Cab {
+		return l.EncodedSize - int64(len(l.afterGroups()))
 	}
 	return l.PackedSize - headSize(len(l.groups), l.Name)
 }

@@ -119,7 +119,7 @@ func gzipTool(ctx context.Context, s io.Reader) ([]byte, error) {
 func TestGzipTool(t *testing.T) {
 	tooltest.Need(t, "gzip")
 	for _, in := range inputs() {
-		for _, c := range containers {
+		for _, c := range deflateContainers {
 			f, _ := packInput(t, c, in)
 			s, _ := mustOpen(t, f).Gzip()
 			got, err := gzipTool(t.Context(), s)

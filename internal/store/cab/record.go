@@ -8,29 +8,31 @@ import (
 )
 
 // The record is what a packed file says of itself: in a cabinet the header
-// reserve, in a gz container the start of the tail. FORMAT.md has the table.
+// reserve, in other containers the start of the tail. FORMAT.md has the table.
 const (
 	version = 1
 
-	recCRC        = 12
-	recGroupSize  = 16
-	recGroupCount = 20
-	recRawSize    = 24
-	recPackedSize = 32
-	recGzipSize   = 40
-	recRawCRC     = 48
-	recNameLen    = 52
-	recRawSHA     = 56
-	recBodySHA    = 88
-	recPackedSHA  = 120
-	recGroups     = 152
-	recGroupEntry = 12
+	recCRC         = 12
+	recGroupSize   = 16
+	recGroupCount  = 20
+	recRawSize     = 24
+	recPackedSize  = 32
+	recEncodedSize = 40
+	recRawCRC      = 48
+	recNameLen     = 52
+	recRawSHA      = 56
+	recBodySHA     = 88
+	recPackedSHA   = 120
+	recGroups      = 152
+	recGroupEntry  = 12
 
 	// maxReserve is the largest header reserve ([MS-CAB] section 2.1).
 	maxReserve = 60000
 )
 
 var recMagic = [8]byte{'S', 'Y', 'M', 'K', 'P', 'A', 'C', 'K'}
+
+var containerNumbers = map[Container]byte{Cab: 1, GZ: 2, Zstd: 3}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -57,17 +59,13 @@ func (l *layout) appendRecord(dst []byte, name string) []byte {
 	le := binary.LittleEndian
 	dst = append(dst, recMagic[:]...)
 	dst = le.AppendUint16(dst, version)
-	if l.Container == Cab {
-		dst = append(dst, 1, 0)
-	} else {
-		dst = append(dst, 2, 0)
-	}
+	dst = append(dst, containerNumbers[l.Container], 0)
 	dst = le.AppendUint32(dst, 0) // CRC32C, set by seal
 	dst = le.AppendUint32(dst, GroupSize)
 	dst = le.AppendUint32(dst, uint32(len(l.groups)))
 	dst = le.AppendUint64(dst, uint64(l.RawSize))
 	dst = le.AppendUint64(dst, uint64(l.PackedSize))
-	dst = le.AppendUint64(dst, uint64(l.GzipSize))
+	dst = le.AppendUint64(dst, uint64(l.EncodedSize))
 	dst = le.AppendUint32(dst, l.RawCRC32)
 	dst = le.AppendUint16(dst, uint16(len(name)))
 	dst = le.AppendUint16(dst, 0)
@@ -101,7 +99,7 @@ func (l *layout) parseRecord(p []byte, c Container) error {
 	}
 	l.Container = c
 	count, raw := le.Uint32(p[recGroupCount:]), le.Uint64(p[recRawSize:])
-	packed, gz := le.Uint64(p[recPackedSize:]), le.Uint64(p[recGzipSize:])
+	packed, gz := le.Uint64(p[recPackedSize:]), le.Uint64(p[recEncodedSize:])
 	limit := uint64(MaxRaw)
 	if c == Cab {
 		limit = MaxCabRaw
@@ -116,9 +114,9 @@ func (l *layout) parseRecord(p []byte, c Container) error {
 	case len(p) < recordSize(int(count)):
 		return fmt.Errorf("%w: a metadata record of %d bytes does not match %d groups", ErrCorrupt, len(p), count)
 	case packed > 2*MaxRaw || gz > 2*MaxRaw:
-		return fmt.Errorf("%w: inconsistent sizes: %d compressed, %d as gzip, %d uncompressed", ErrCorrupt, packed, gz, raw)
+		return fmt.Errorf("%w: inconsistent sizes: %d compressed, %d encoded, %d uncompressed", ErrCorrupt, packed, gz, raw)
 	}
-	l.RawSize, l.PackedSize, l.GzipSize = int64(raw), int64(packed), int64(gz)
+	l.RawSize, l.PackedSize, l.EncodedSize = int64(raw), int64(packed), int64(gz)
 	l.RawCRC32 = le.Uint32(p[recRawCRC:])
 	copy(l.RawSHA256[:], p[recRawSHA:])
 	copy(l.bodySHA[:], p[recBodySHA:])

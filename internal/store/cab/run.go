@@ -12,7 +12,7 @@ import (
 const RunRoom = gzHead + maxPackedGroup + gzTrailer
 
 // A Run is a sequence of packed groups that is read at once. In a gz container, the first run includes the gzip header and the last
-// one the trailer. So the runs of a file add up to the body of its cabinet, or to its gzip member.
+// one the trailer. So the runs of a file add up to its body.
 type Run struct {
 	First, End int   // the groups from First to End-1
 	Off        int64 // in the body
@@ -43,8 +43,8 @@ func (l *layout) run(first, end int) Run {
 	}
 	off, size := l.packedGroup(end - 1)
 	to := off + int64(size)
-	if l.Container == GZ && end == len(l.groups) {
-		to += gzTrailer
+	if end == len(l.groups) {
+		to += int64(len(l.afterGroups()))
 	}
 	return Run{First: first, End: end, Off: from, Size: int(to - from)}
 }
@@ -78,11 +78,8 @@ func (r *Reader) readRunFrom(src io.ReaderAt, packed []byte, run Run) error {
 			return err
 		}
 	}
-	if r.l.Container != GZ {
-		return nil
-	}
-	badHeader := run.First == 0 && !bytes.HasPrefix(packed, gzHeader[:])
-	badTrailer := run.End == len(r.l.groups) && !bytes.HasSuffix(packed, r.l.gzipTrailer())
+	badHeader := run.First == 0 && !bytes.HasPrefix(packed, r.l.beforeGroups())
+	badTrailer := run.End == len(r.l.groups) && !bytes.HasSuffix(packed, r.l.afterGroups())
 	if badHeader || badTrailer {
 		return fmt.Errorf("%w: gzip header or trailer differs from the index", ErrCorrupt)
 	}
@@ -104,9 +101,7 @@ func (r *Reader) Inflate(buf []byte, run Run, packed []byte, i int) ([]byte, err
 	inflating <- struct{}{}
 	defer func() { <-inflating }()
 	raw, group := buf[:r.l.rawGroup(i)], r.l.groupIn(run, packed, i)
-	z := strictInflaters.Get().(*strictInflater)
-	defer strictInflaters.Put(z)
-	if z.group(r.l.Container, raw, group, r.l.ending(i)) == nil {
+	if r.l.decodeStrictly(raw, group, i) == nil {
 		return raw, nil
 	}
 	if err := r.inflate(raw, slices.Clone(group), i); err != nil {
@@ -115,11 +110,11 @@ func (r *Reader) Inflate(buf []byte, run Run, packed []byte, i int) ([]byte, err
 	return raw, nil
 }
 
-// GzipRun writes the part of the gzip member that a run contains into buf, which has a capacity of RunRoom. Nothing is compressed
+// EncodeRun writes the part of the encoded answer that a run contains into buf, which has a capacity of RunRoom. Nothing is compressed
 // again. packed is the result of ReadRun, and is not changed.
-func (r *Reader) GzipRun(buf []byte, run Run, packed []byte) ([]byte, error) {
+func (r *Reader) EncodeRun(buf []byte, run Run, packed []byte) ([]byte, error) {
 	out := buf[:0]
-	if r.l.Container == GZ {
+	if r.l.Container != Cab {
 		return append(out, packed...), nil
 	}
 	if run.First == 0 {
@@ -140,7 +135,7 @@ func (r *Reader) GzipRun(buf []byte, run Run, packed []byte) ([]byte, error) {
 	return out, nil
 }
 
-// MaxFrame returns how many bytes Open reads at most at the start of a cabinet, or at the end of a gz container, for a file of
+// MaxFrame returns how many bytes Open reads at most at the start of a cabinet, or at the end of another container, for a file of
 // rawSize bytes.
 func MaxFrame(rawSize int64) int64 {
 	return int64(cfHeader+recordSize(groupCount(rawSize))+cfFolder+cfFile) + MaxName + 1

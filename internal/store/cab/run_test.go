@@ -22,7 +22,7 @@ func TestRuns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			part, err := r.GzipRun(out, run, packed)
+			part, err := r.EncodeRun(out, run, packed)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,10 +36,14 @@ func TestRuns(t *testing.T) {
 			body = append(body, packed...) // last, to show that the other calls did not change it
 		}
 		wantBody := f.b[r.Body():]
-		if info.Container == cab.GZ {
-			wantBody = f.b[:info.GzipSize]
+		if info.Container != cab.Cab {
+			wantBody = f.b[:info.EncodedSize]
 		}
-		if !bytes.Equal(body, wantBody) || !bytes.Equal(raw, data) || !bytes.Equal(gunzip(t, gzipped), data) {
+		decode := gunzip
+		if info.Container == cab.Zstd {
+			decode = unzstd
+		}
+		if !bytes.Equal(body, wantBody) || !bytes.Equal(raw, data) || !bytes.Equal(decode(t, gzipped), data) {
 			t.Errorf("%s: the runs do not add up to the file", c.want)
 		}
 		if n := len(r.Runs()); n != 4 {

@@ -30,12 +30,12 @@ func gunzip(t testing.TB, p []byte) []byte {
 func TestGzip(t *testing.T) {
 	for _, in := range inputs() {
 		var answers [][]byte
-		for _, c := range containers {
+		for _, c := range deflateContainers {
 			f, info := packInput(t, c, in)
 			r := mustOpen(t, f)
 			s, n := r.Gzip()
 			p := readAll(t, s, n)
-			if n != info.GzipSize || !bytes.Equal(gunzip(t, p), in.data) {
+			if n != info.EncodedSize || !bytes.Equal(gunzip(t, p), in.data) {
 				t.Errorf("%s %s: gzip answer of %d bytes does not decode", c.want, in.name, n)
 			}
 			s, _ = r.Gzip()

@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// A gz container is a gzip member, then the tail: the record with the name, and
-// a footer of the record's offset and the tail's magic.
+// A gz or zstd container is the encoded answer, then the tail: the record with the
+// name, and a footer of the tail's offset and magic.
 const (
 	gzHead     = 10
 	gzTrailer  = 8
@@ -27,37 +27,73 @@ func (l *layout) gzipTrailer() []byte {
 	return binary.LittleEndian.AppendUint32(p, uint32(l.RawSize))
 }
 
-// tailSize returns the bytes after the gzip member.
-func tailSize(groups int, name string) int64 {
-	return int64(recordSize(groups) + len(name) + footerSize)
+// beforeGroups returns the bytes of the body that precede the first group.
+func (l *layout) beforeGroups() []byte {
+	if l.Container == GZ {
+		return gzHeader[:]
+	}
+	return nil
+}
+
+// afterGroups returns the bytes of the body that follow the last group.
+func (l *layout) afterGroups() []byte {
+	if l.Container == GZ {
+		return l.gzipTrailer()
+	}
+	return nil
+}
+
+// gzipOverhead returns how much longer the encoded answer is than its groups.
+func (l *layout) gzipOverhead() int64 {
+	if l.Container == Zstd {
+		return 0
+	}
+	return gzHead + gzTrailer
+}
+
+// recordInTail returns the offset of the record in the tail of a container.
+func recordInTail(c Container) int {
+	if c == Zstd {
+		return skippableHead
+	}
+	return 0
+}
+
+// tailSize returns the bytes after the body.
+func (l *layout) tailSize() int64 {
+	return int64(recordInTail(l.Container) + recordSize(len(l.groups)) + len(l.Name) + footerSize)
 }
 
 // tail builds and seals the tail and sets PackedSHA256.
 func (l *layout) tail() []byte {
-	p := make([]byte, 0, tailSize(len(l.groups), l.Name))
+	p := make([]byte, 0, l.tailSize())
+	if l.Container == Zstd {
+		p = append(p, skippableMagic...)
+		p = binary.LittleEndian.AppendUint32(p, uint32(l.tailSize()-skippableHead))
+	}
 	p = l.appendRecord(p, l.Name)
-	p = binary.LittleEndian.AppendUint64(p, uint64(l.GzipSize))
+	p = binary.LittleEndian.AppendUint64(p, uint64(l.EncodedSize))
 	p = append(p, tailMagic[:]...)
-	l.seal(p, 0)
+	l.seal(p, recordInTail(l.Container))
 	return p
 }
 
-// parseTail reads the tail of a gz container of size bytes. As in parseHead, the
+// parseTail reads the tail of a container c of size bytes. As in parseHead, the
 // tail built from what was parsed must be the one found.
-func (l *layout) parseTail(r io.ReaderAt, size int64) error {
+func (l *layout) parseTail(r io.ReaderAt, size int64, c Container) error {
 	le := binary.LittleEndian
 	if size < gzHead+gzTrailer+int64(recordSize(1))+footerSize {
-		return fmt.Errorf("%w: gzip file of %d bytes does not contain symkeep's index", ErrFormat, size)
+		return fmt.Errorf("%w: %s file of %d bytes does not contain symkeep's index", ErrFormat, c.Encoding(), size)
 	}
 	var footer [footerSize]byte
 	if err := readFull(r, footer[:], size-footerSize); err != nil {
 		return fmt.Errorf("footer: %w", err)
 	}
 	if [8]byte(footer[8:]) != tailMagic {
-		return fmt.Errorf("%w: gzip file ends with %q, expected %q", ErrFormat, footer[8:], tailMagic)
+		return fmt.Errorf("%w: %s file ends with %q, expected %q", ErrFormat, c.Encoding(), footer[8:], tailMagic)
 	}
 	at := le.Uint64(footer[:])
-	longest := uint64(recordSize(MaxRaw/GroupSize) + MaxName + footerSize)
+	longest := uint64(skippableHead + recordSize(MaxRaw/GroupSize) + MaxName + footerSize)
 	if at > uint64(size) || uint64(size)-at > longest || uint64(size)-at < uint64(recordSize(1)+footerSize) {
 		return fmt.Errorf("%w: invalid index offset %d in a file of %d bytes", ErrCorrupt, at, size)
 	}
@@ -65,28 +101,32 @@ func (l *layout) parseTail(r io.ReaderAt, size int64) error {
 	if err := readFull(r, p, int64(at)); err != nil {
 		return fmt.Errorf("index: %w", err)
 	}
-	if err := l.parseRecord(p, GZ); err != nil {
+	record := p[recordInTail(c):]
+	if err := l.parseRecord(record, c); err != nil {
 		return err
 	}
-	nameLen := int(le.Uint16(p[recNameLen:]))
-	if nameLen > MaxName || recordSize(len(l.groups))+nameLen+footerSize != len(p) {
+	nameLen := int(le.Uint16(record[recNameLen:]))
+	if nameLen > MaxName || recordSize(len(l.groups))+nameLen+footerSize != len(record) {
 		return fmt.Errorf("%w: an index of %d bytes does not match %d groups and a name of %d bytes", ErrCorrupt, len(p), len(l.groups), nameLen)
 	}
-	l.Name = string(p[recordSize(len(l.groups)):][:nameLen])
+	l.Name = string(record[recordSize(len(l.groups)):][:nameLen])
 	if CheckName(l.Name) != nil {
 		return fmt.Errorf("%w: member name is not a base name of at most %d bytes", ErrCorrupt, MaxName)
 	}
-	if l.PackedSize != size || l.GzipSize != int64(at) {
-		return fmt.Errorf("%w: the file size is %d bytes and the gzip member size is %d, but the index says %d and %d",
-			ErrCorrupt, size, at, l.PackedSize, l.GzipSize)
+	if l.PackedSize != size || l.EncodedSize != int64(at) {
+		return fmt.Errorf("%w: the file size is %d bytes and the body size is %d, but the index says %d and %d",
+			ErrCorrupt, size, at, l.PackedSize, l.EncodedSize)
 	}
-	if err := l.checkGroups(gzHead, l.GzipSize-gzTrailer); err != nil {
+	if err := l.checkGroups(int64(len(l.beforeGroups())), l.bodyEnd()); err != nil {
 		return err
 	}
 	if !bytes.Equal(p, l.tail()) {
 		return fmt.Errorf("%w: index checksum mismatch", ErrCorrupt)
 	}
-	return l.checkMember(r)
+	if c == GZ {
+		return l.checkMember(r)
+	}
+	return nil
 }
 
 // checkMember compares the ends of the gzip member with what the record says.
@@ -95,7 +135,7 @@ func (l *layout) checkMember(r io.ReaderAt) error {
 	if err := readFull(r, p[:gzHead], 0); err != nil {
 		return fmt.Errorf("gzip header: %w", err)
 	}
-	if err := readFull(r, p[gzHead:], l.GzipSize-gzTrailer); err != nil {
+	if err := readFull(r, p[gzHead:], l.EncodedSize-gzTrailer); err != nil {
 		return fmt.Errorf("gzip trailer: %w", err)
 	}
 	if !bytes.Equal(p[:gzHead], gzHeader[:]) || !bytes.Equal(p[gzHead:], l.gzipTrailer()) {

@@ -46,7 +46,7 @@ func Verify(ctx context.Context, r io.ReaderAt, size int64) (Info, error) {
 
 // VerifyRaw checks what Verify does and inflates everything, each group once and
 // several in parallel: the raw SHA-256, size and CRC32, the checksum of every
-// cabinet block and the length of the gzip answer. It looks at ctx between groups.
+// cabinet block and the length of the encoded answer. It looks at ctx between groups.
 // Errors are those of Verify.
 func VerifyRaw(ctx context.Context, r io.ReaderAt, size int64) (Info, error) {
 	rd, err := Open(r, size)
@@ -64,7 +64,7 @@ func (r *Reader) verifyRaw(ctx context.Context) error {
 	groups.strict = true
 	defer groups.close()
 	body, raw := r.bodyHash(), sha256.New()
-	crc, gzip := uint32(0), int64(gzHead+gzTrailer)
+	crc, encoded := uint32(0), r.l.gzipOverhead()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (r *Reader) verifyRaw(ctx context.Context) error {
 		body.Write(j.whole)
 		raw.Write(j.raw)
 		crc = crc32.Update(crc, crc32.IEEETable, j.raw)
-		gzip += int64(j.gzip)
+		encoded += int64(j.encoded)
 		return nil
 	})
 	if err != nil {
@@ -84,17 +84,17 @@ func (r *Reader) verifyRaw(ctx context.Context) error {
 	if err := r.checkBody(body); err != nil {
 		return err
 	}
-	return r.checkRaw(raw, crc, gzip)
+	return r.checkRaw(raw, crc, encoded)
 }
 
 // checkRaw compares what all groups came to with the record.
-func (r *Reader) checkRaw(raw hash.Hash, crc uint32, gzip int64) error {
+func (r *Reader) checkRaw(raw hash.Hash, crc uint32, encoded int64) error {
 	if got := [32]byte(raw.Sum(nil)); got != r.l.RawSHA256 {
 		return fmt.Errorf("%w: uncompressed data has SHA-256 %x, expected %x", ErrCorrupt, got, r.l.RawSHA256)
 	}
-	if crc != r.l.RawCRC32 || gzip != r.l.GzipSize {
-		return fmt.Errorf("%w: the data has CRC32 %08x and a gzip size of %d bytes, expected %08x and %d",
-			ErrCorrupt, crc, gzip, r.l.RawCRC32, r.l.GzipSize)
+	if crc != r.l.RawCRC32 || encoded != r.l.EncodedSize {
+		return fmt.Errorf("%w: the data has CRC32 %08x and an encoded size of %d bytes, expected %08x and %d",
+			ErrCorrupt, crc, encoded, r.l.RawCRC32, r.l.EncodedSize)
 	}
 	return nil
 }
@@ -102,17 +102,13 @@ func (r *Reader) checkRaw(raw hash.Hash, crc uint32, gzip int64) error {
 // bodyHash returns the hash of the body up to its first group.
 func (r *Reader) bodyHash() hash.Hash {
 	h := sha256.New()
-	if r.l.Container == GZ {
-		h.Write(gzHeader[:]) // Open has compared it, and the trailer
-	}
+	h.Write(r.l.beforeGroups()) // Open has compared these bytes, and those after the groups
 	return h
 }
 
 // checkBody compares the hash, once it has all groups.
 func (r *Reader) checkBody(h hash.Hash) error {
-	if r.l.Container == GZ {
-		h.Write(r.l.gzipTrailer())
-	}
+	h.Write(r.l.afterGroups())
 	if got := [32]byte(h.Sum(nil)); got != r.l.bodySHA {
 		return fmt.Errorf("%w: body has SHA-256 %x, expected %x; fetch another copy", ErrCorrupt, got, r.l.bodySHA)
 	}

@@ -28,6 +28,8 @@ type Options struct {
 	// Workers is the number of groups packed at the same time; 0 means one per
 	// processor. The packed bytes do not depend on it. Each takes up to about 8 MiB.
 	Workers int
+	// Zstd selects the zstd container. Otherwise the size decides between the other two.
+	Zstd bool
 }
 
 // limits decide between the containers.
@@ -44,7 +46,6 @@ type Writer struct {
 	layout layout
 	off    int64 // in f, where the next group goes
 	seen   int64 // raw bytes written
-	gzip   int64 // bytes of the gzip answer so far
 
 	rawSHA, bodySHA hash.Hash
 
@@ -81,13 +82,15 @@ func newWriter(f File, o Options, lim limits) (*Writer, error) {
 	w.most = 2 * o.Workers
 	w.layout.Info = Info{Container: Cab, RawSize: o.RawSize, Name: o.Name}
 	w.layout.groups = make([]group, 0, min(groupCount(o.RawSize), 1<<16))
-	w.gzip = gzHead + gzTrailer
-	w.off = headSize(groupCount(o.RawSize), o.Name)
-	if o.RawSize > lim.cabRaw {
+	switch {
+	case o.Zstd:
+		w.layout.Container = Zstd
+	case o.RawSize > lim.cabRaw:
 		w.layout.Container = GZ
-		w.off = gzHead
-		w.bodySHA.Write(gzHeader[:])
 	}
+	w.layout.EncodedSize = w.layout.gzipOverhead()
+	w.off = w.bodyStart() + int64(len(w.layout.beforeGroups()))
+	w.bodySHA.Write(w.layout.beforeGroups())
 	return w, nil
 }
 
@@ -168,12 +171,12 @@ func (w *Writer) collect() error {
 	w.bodySHA.Write(j.packed)
 	w.layout.groups = append(w.layout.groups, group{w.off - w.bodyStart(), j.crc})
 	w.off += int64(len(j.packed))
-	w.gzip += int64(j.gzip)
+	w.layout.EncodedSize += int64(j.encoded)
 	return nil
 }
 
 func (w *Writer) bodyStart() int64 {
-	if w.layout.Container == GZ {
+	if w.layout.Container != Cab {
 		return 0
 	}
 	return headSize(groupCount(w.layout.RawSize), w.layout.Name)
@@ -204,7 +207,6 @@ func (w *Writer) Close() (Info, error) {
 func (w *Writer) finish() error {
 	l := &w.layout
 	w.rawSHA.Sum(l.RawSHA256[:0])
-	l.GzipSize = w.gzip
 	if l.Container == Cab && w.off > w.limits.cabFile {
 		if err := w.convert(); err != nil {
 			return fmt.Errorf("compress %q: convert a CAB file larger than %d bytes to gzip: %w", l.Name, w.limits.cabFile, err)
@@ -217,13 +219,13 @@ func (w *Writer) finish() error {
 		l.PackedSize = w.off
 		part = l.head()
 	} else {
-		trailer := l.gzipTrailer()
+		trailer := l.afterGroups()
 		w.bodySHA.Write(trailer)
 		w.bodySHA.Sum(l.bodySHA[:0])
-		l.PackedSize = l.GzipSize + tailSize(len(l.groups), l.Name)
+		l.PackedSize = l.EncodedSize + l.tailSize()
 		at = w.off
 		part = append(trailer, l.tail()...)
-		if _, err := w.f.WriteAt(gzHeader[:], 0); err != nil {
+		if _, err := w.f.WriteAt(l.beforeGroups(), 0); err != nil {
 			return fmt.Errorf("pack %q: %w", l.Name, err)
 		}
 	}

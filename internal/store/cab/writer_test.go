@@ -221,7 +221,7 @@ func TestWriterReplacesContent(t *testing.T) {
 	for _, c := range containers {
 		want, _ := pack(t, c, cab.Options{}, data, len(data))
 		f := &memFile{random(1<<20, 1)}
-		w, err := cab.NewWriterLimits(f, cab.Options{RawSize: int64(len(data)), Name: "test.pdb"}, c.cabRaw, c.cabFile)
+		w, err := cab.NewWriterLimits(f, cab.Options{RawSize: int64(len(data)), Name: "test.pdb", Zstd: c.want == cab.Zstd}, c.cabRaw, c.cabFile)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,7 @@ var layers = [][]string{
 		"internal/api/upload", "internal/auth/access", "internal/auth/audit", "internal/auth/nodeauth", "internal/auth/oidc",
 		"internal/crash/addrmap", "internal/crash/paste", "internal/crash/profiles", "internal/files/container", "internal/files/distro",
 		"internal/files/exported", "internal/store/bucket", "internal/store/diskcache", "internal/store/lineage",
-		"internal/testenv/released", "internal/upstream",
+		"internal/store/packing", "internal/testenv/released", "internal/upstream",
 	},
 	{"internal/files/embedded"},
 	{

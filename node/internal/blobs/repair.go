@@ -3,6 +3,7 @@ package blobs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"symkeep/internal/catalog"
@@ -11,6 +12,7 @@ import (
 	"symkeep/internal/store/blobstore"
 	"symkeep/internal/store/cab"
 	"symkeep/node/internal/cluster"
+	"symkeep/raftfsm"
 )
 
 // Repair verifies a compressed file from a backup, stores it as this node's replica of a blob, and records that in the catalog.
@@ -43,6 +45,9 @@ func (s *Service) Repair(ctx context.Context, d catalog.Digest, packed io.Reader
 	}
 	if info.RawSHA256 != d {
 		return errmsg.Errorf(catalog.ErrInvalid, "blob %s: the file contains blob %x", d, info.RawSHA256)
+	}
+	if info.Container == cab.Zstd && !s.cfg.Catalog.Raised() {
+		return fmt.Errorf("blob %s: the file is compressed with zstd: %w", d, raftfsm.NotRaised(s.cfg.Catalog.FeatureLevel()))
 	}
 	if info.PackedSHA256 != row.Packed.SHA256 && row.HasCopy() {
 		return errmsg.New(catalog.ErrConflict, remedy.Say("remove the dead members that had them, and try again"),

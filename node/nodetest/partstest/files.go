@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"debug/elf"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -63,6 +64,26 @@ func TinyELF(t *testing.T, name string, otherCode bool) File {
 		data[text.Offset] ^= 0xff
 	}
 	return File{Path: name, Bytes: data}
+}
+
+// LargeELF returns a form of the test library that is padded to size bytes, and its debuginfod path. The padding is half as large
+// when it is compressed. The seed decides it, and the build ID.
+func LargeELF(t *testing.T, name string, seed uint64, size int) (_ File, lookup string) {
+	t.Helper()
+	f := TinyELF(t, name, false)
+	parsed, err := elf.NewFile(bytes.NewReader(f.Bytes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const noteHeader = 16
+	note := parsed.Section(".note.gnu.build-id")
+	id := f.Bytes[note.Offset+noteHeader : note.Offset+note.Size]
+	binary.LittleEndian.PutUint64(id, seed)
+	for rnd := rand.New(rand.NewPCG(seed, 2)); len(f.Bytes) < size; {
+		f.Bytes = fmt.Appendf(f.Bytes, "symbol_%016x\x00", rnd.Uint64())
+	}
+	f.Bytes = f.Bytes[:size]
+	return f, fmt.Sprintf("/buildid/%x/debuginfo", id)
 }
 
 // ArchiveOf packs files into a zip.

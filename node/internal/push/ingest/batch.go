@@ -30,7 +30,7 @@ type batchFile struct {
 // them. If one blob is invalid, it stores none.
 func (g *Ingester) AddBatch(ctx context.Context, b upload.Batch) (upload.BatchResult, error) {
 	blobs, err := upload.ParseBatch(b.Body)
-	if err := cmp.Or(b.Encoding.Validate(), err); err != nil {
+	if err := cmp.Or(g.checkEncoding(b.Encoding), err); err != nil {
 		return upload.BatchResult{}, fmt.Errorf("package %s: %w", b.Package, err)
 	}
 	files, err := g.neededFiles(ctx, b, blobs)

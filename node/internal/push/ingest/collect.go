@@ -40,7 +40,7 @@ func parsePart(p upload.Part, f catalog.File, body []byte) (part, error) {
 		return errmsg.Errorf(catalog.ErrInvalid, "file %q: part at offset %d: %v", f.Path, p.Offset, cause)
 	}
 	length := int64(len(body))
-	if p.Encoding == upload.MSZIP {
+	if p.Encoding != upload.Raw {
 		length = 0
 		for rest := body; len(rest) > 0; {
 			packed, raw, err := cab.FirstBlock(rest)
@@ -59,13 +59,18 @@ func parsePart(p upload.Part, f catalog.File, body []byte) (part, error) {
 	return part{p.Offset, p.Offset + length, body}, nil
 }
 
-// bodyFrom returns the rest of the body, starting at an uncompressed file offset within the part.
+// bodyFrom returns the rest of the body, starting at an uncompressed file offset within the part. If that is inside a zstd block,
+// the rest starts with this block.
 func (p part) bodyFrom(offset int64, e upload.Encoding) ([]byte, error) {
 	if e == upload.Raw {
 		return p.body[offset-p.from:], nil
 	}
 	for p.from < offset {
 		packed, raw, _ := cab.FirstBlock(p.body) // parsePart has checked it
+		replacesGroup := e == upload.Zstd && p.from%cab.GroupSize == 0 && p.from+int64(raw) > offset
+		if replacesGroup {
+			return p.body, nil
+		}
 		p.body = p.body[packed:]
 		p.from += int64(raw)
 	}
@@ -152,7 +157,7 @@ func (g *Ingester) writePart(ctx context.Context, s *session, f catalog.File, p 
 		return err
 	}
 	if s.parts == upload.Raw {
-		err = g.openWriter(s, f)
+		err = g.openWriter(s, f, body)
 	} else if s.writer == nil {
 		err = g.openAssembler(s, f, p)
 	}
@@ -175,7 +180,7 @@ func (g *Ingester) openAssembler(s *session, f catalog.File, first part) (err er
 	if err != nil {
 		return err
 	}
-	a, err := cab.NewAssembler(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: min(runtime.GOMAXPROCS(0), maxDecoders)})
+	a, err := cab.NewAssembler(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: min(runtime.GOMAXPROCS(0), maxDecoders), Zstd: s.parts == upload.Zstd})
 	if err != nil {
 		return err
 	}

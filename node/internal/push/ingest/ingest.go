@@ -134,7 +134,7 @@ func (g *Ingester) open(ctx context.Context, o opening) (api.OpenResponse, error
 	}
 	return api.OpenResponse{
 		Package: p.ID, State: p.State, ClusterID: g.fsm.ClusterID(), Index: res.Index, Policy: p.Policy, Sources: r.Sources, SimilarProduct: similar,
-		Parts: true,
+		Parts: true, Zstd: g.fsm.Raised(),
 	}, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/sleep"
+	"symkeep/raftfsm"
 )
 
 // One node collects all parts of a blob. A load balancer may send each part to another node, which forwards it.
@@ -104,10 +105,23 @@ func (g *Ingester) forwardPart(ctx context.Context, p upload.Part, f catalog.Fil
 
 // fileOfPart checks the encoding of a part, and returns the file in its package that it belongs to.
 func (g *Ingester) fileOfPart(ctx context.Context, p upload.Part) (catalog.File, error) {
-	if err := p.Encoding.Validate(); err != nil {
+	f, err := g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
+	if err != nil {
+		return catalog.File{}, err
+	}
+	// Once this node has the package, it also knows about a raise that the client has learned of.
+	if err := g.checkEncoding(p.Encoding); err != nil {
 		return catalog.File{}, fmt.Errorf("blob %s: %w", p.Digest, err)
 	}
-	return g.uploadedFile(ctx, upload.Blob{Package: p.Package, Digest: p.Digest})
+	return f, nil
+}
+
+// checkEncoding returns an error that wraps catalog.ErrInvalid unless the cluster accepts an encoding.
+func (g *Ingester) checkEncoding(e upload.Encoding) error {
+	if e == upload.Zstd && !g.fsm.Raised() {
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("use %s", upload.MSZIP), "the part encoding %s requires feature level %d", e, raftfsm.MaxFeature)
+	}
+	return e.Validate()
 }
 
 // storedProgress returns the response that tells a client that f is already stored completely.

@@ -178,14 +178,14 @@ func (g *Ingester) receive(ctx context.Context, s *session, u upload.Blob, f cat
 	if u.Offset != acked {
 		return &upload.OffsetError{Digest: u.Digest, Found: u.Offset, Acked: acked}
 	}
-	if err := g.openWriter(s, f); err != nil {
+	if err := g.openStaging(s, f); err != nil {
 		g.endSession(s)
 		return err
 	}
 	buf := make([]byte, min(s.length, uploadBuffer))
 	for began := time.Now(); ; {
 		m, rerr := io.ReadFull(body, buf)
-		if err := g.write(ctx, s, buf[:m]); err != nil {
+		if err := g.write(ctx, s, f, buf[:m]); err != nil {
 			return fmt.Errorf("blob %s: %w", u.Digest, err)
 		}
 		if rerr == io.EOF || rerr == io.ErrUnexpectedEOF {
@@ -222,7 +222,9 @@ func (g *Ingester) complete(ctx context.Context, s *session, f catalog.File) err
 // verify finishes the staging file of a received blob, and compares its content with the digest.
 func (g *Ingester) verify(ctx context.Context, s *session, f catalog.File) (info cab.Info, err error) {
 	err = g.limitPacking(ctx, func() (err error) {
-		info, err = s.writer.Close()
+		if info, err = s.writer.Close(); err == nil {
+			info, err = g.correctContainer(ctx, s, info)
+		}
 		return err
 	})
 	if err != nil {

@@ -1,10 +1,13 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
+	"io"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/store/cab"
+	"symkeep/internal/store/packing"
 	"symkeep/internal/symid"
 )
 
@@ -18,16 +21,25 @@ type blobWriter interface {
 	Abort()
 }
 
-// openWriter creates the writer and the temporary file of a new session. It does nothing if the session has them.
-func (g *Ingester) openWriter(s *session, f catalog.File) error {
+// openStaging creates the temporary file of a new session. It does nothing if the session has one.
+func (g *Ingester) openStaging(s *session, f catalog.File) (err error) {
+	if s.staging == nil {
+		s.staging, err = g.store.Create(f.Size)
+	}
+	return err
+}
+
+// openWriter creates the writer and the temporary file of a new session, whose file begins with head. It does nothing if the session
+// has them.
+func (g *Ingester) openWriter(s *session, f catalog.File, head []byte) error {
 	if s.writer != nil {
 		return nil
 	}
-	var err error
-	if s.staging, err = g.store.Create(f.Size); err != nil {
+	if err := g.openStaging(s, f); err != nil {
 		return err
 	}
-	w, err := cab.NewWriter(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: packerThreads})
+	zstd := packing.MaySuitZstd(head, f.Size) && g.fsm.Raised()
+	w, err := cab.NewWriter(s.staging, cab.Options{RawSize: f.Size, Name: symid.BaseName(f.Path), Workers: packerThreads, Zstd: zstd})
 	if err == nil {
 		s.writer = w
 	}
@@ -35,7 +47,14 @@ func (g *Ingester) openWriter(s *session, f catalog.File) error {
 }
 
 // write writes the next bytes of a session. If that fails, the session ends.
-func (g *Ingester) write(ctx context.Context, s *session, p []byte) error {
+func (g *Ingester) write(ctx context.Context, s *session, f catalog.File, p []byte) error {
+	if len(p) == 0 && f.Size > 0 { // the choice of the writer needs some bytes
+		return nil
+	}
+	if err := g.openWriter(s, f, p); err != nil {
+		g.endSession(s)
+		return err
+	}
 	var failed error
 	err := g.limitPacking(ctx, func() error {
 		if _, failed = s.writer.Write(p); failed == nil {
@@ -47,4 +66,35 @@ func (g *Ingester) write(ctx context.Context, s *session, p []byte) error {
 		g.endSession(s)
 	}
 	return diskError(err)
+}
+
+// correctContainer packs the complete file of a session again if it was written as zstd, but does not suit that container. An ELF
+// file lists its sections at its end, so a stream reveals this only now.
+func (g *Ingester) correctContainer(ctx context.Context, s *session, info cab.Info) (cab.Info, error) {
+	if info.Container != cab.Zstd {
+		return info, nil
+	}
+	written, err := cab.Open(s.staging, info.PackedSize)
+	if err != nil || packing.SuitsZstd(written, info.RawSize) {
+		return info, err
+	}
+	replacement, err := g.store.Create(info.RawSize)
+	if err != nil {
+		return info, err
+	}
+	defer s.staging.Abort()
+	s.staging = replacement
+	w, err := cab.NewWriter(replacement, cab.Options{RawSize: info.RawSize, Name: info.Name, Workers: packerThreads})
+	if err != nil {
+		return info, err
+	}
+	defer w.Abort()
+	raw := written.Range(0, info.RawSize)
+	defer raw.Close()
+	for left := info.RawSize; left > 0; left -= cab.GroupSize {
+		if _, err := io.CopyN(w, raw, min(left, cab.GroupSize)); err != nil || ctx.Err() != nil {
+			return info, cmp.Or(err, ctx.Err())
+		}
+	}
+	return w.Close()
 }

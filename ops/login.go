@@ -192,11 +192,15 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 	}
 	if err == nil && !l.isRefusedAnywhere(ctx) { // the cluster is open, or this is a CI job; the stored token stays if it is still valid
 		l.next.Token = previous
-		if owner, err := l.identify(ctx); !errors.Is(err, api.ErrRefused) {
-			return owner, err
+		owner, err := l.identify(ctx)
+		if errors.Is(err, api.ErrRefused) {
+			l.next.Token, owner, err = "", who, nil
 		}
-		l.next.Token = ""
-		return who, nil
+		isAnonymous := err == nil && l.next.Token == "" && owner.Label == ""
+		if isAnonymous && l.settings(ctx).Access.ClosesSources() {
+			return l.offerToken(ctx, owner)
+		}
+		return owner, err
 	}
 	if err := l.checkHTTPS(); err != nil {
 		return who, err
@@ -214,6 +218,26 @@ func (l *loggingIn) chooseToken(ctx context.Context) (api.Identity, error) {
 		return who, &ExitError{ExitRefused, errmsg.New(nil, getToken, "no token given, but the server requires one")}
 	}
 	return l.identify(ctx)
+}
+
+// offerToken asks for a token that only `symkeep debug` needs, because the API is open. Without one, the login stays anonymous.
+func (l *loggingIn) offerToken(ctx context.Context, anonymous api.Identity) (_ api.Identity, err error) {
+	do := "log in again and enter one"
+	if l.checkHTTPS() != nil {
+		do = "log in again with an https:// URL"
+	} else if l.next.Token, err = l.env.ReadSecret(ctx, "Token for `symkeep debug` (press Enter to skip): "); err != nil {
+		return anonymous, err
+	}
+	if l.next.Token != "" {
+		return l.identify(ctx)
+	}
+	return anonymous, render.Wrap(l.env.Stderr, "note: ", "`symkeep debug` needs a token on this server: "+do)
+}
+
+// settings returns the zero value after an error, because they only decide about an optional question.
+func (l *loggingIn) settings(ctx context.Context) api.ClientSettings {
+	settings, _ := Ask(ctx, l.next.servers(l.dial), (*api.Client).ClientSettings)
+	return settings
 }
 
 // tokenPage returns the URL at which people create their own tokens, or "" if the server has no single sign-on.

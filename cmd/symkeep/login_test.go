@@ -21,6 +21,7 @@ import (
 	"symkeep/internal/auth/access"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/node/nodetest/realnode"
 	"symkeep/ops"
 )
 
@@ -178,6 +179,31 @@ func TestLoginNamesTokenPage(t *testing.T) {
 			t.Errorf("single sign-on: %t: login prints %q", singleSignOn, out)
 		}
 	}
+}
+
+// TestLoginForSourcesOnly has an open API, so only `symkeep debug` needs the token.
+func TestLoginForSourcesOnly(t *testing.T) {
+	t.Parallel()
+	n, p := realnode.Start(t), newPerson(t)
+	logIn := func(stdin, want string) {
+		t.Helper()
+		cmd := program(t, t.TempDir(), []string{"SYMKEEP_CONFIG_DIR=" + p.dir}, "login", n.URL)
+		cmd.Stdin = strings.NewReader(stdin)
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+			t.Errorf("login = %v, want %q:\n%s", err, want, out)
+		}
+	}
+	reader, err := n.Client.CreateToken(t.Context(), api.TokenRequest{Label: "ann", Role: catalog.RoleReader})
+	if err != nil {
+		t.Fatal(err)
+	}
+	logIn(reader.Secret, "without a token")
+	if _, err := n.Client.SetAccess(t.Context(), api.AccessRequest{Sources: api.AccessToken}); err != nil {
+		t.Fatal(err)
+	}
+	logIn("", "`symkeep debug` needs a token")
+	logIn(reader.Secret, "as ann")
+	logIn("", "as ann")
 }
 
 // TestLoginStaysWithItsServer uses a second server with the same authority, so that only the URL protects the token.

@@ -52,7 +52,7 @@ var Codes = []Code{
 	{"GEN-NOSOURCE", catalog.Info, 0, "some source files referenced by the debug info are missing from the package", "Push from the build machine, and add --source-root FROM=TO if the sources were compiled under a different path; for deb and rpm files, also push the packages that contain the sources"},
 	{"GEN-ALIAS", catalog.Info, 0, "a binary contains a SONAME, install name or debug file name that differs from its own name", ""},
 	{"GEN-EMBEDS", catalog.Info, 0, "the file embeds source code, so debuggers can download it only with a token that may read sources",
-		"Give developers a debugger token, or build without embedded sources so that the symbols need none"},
+		"Ask developers to start their debugger with `symkeep debug`, or build without embedded sources so that the symbols need no token"},
 	{"GEN-NOLINES", catalog.Error, MissingLines | OwnDebugInfoMissing | Unmet, "debuggers cannot fetch line information for a binary",
 		"Push the debug file, PDB or dSYM from the same build, or compile with -g or /Zi" + thirdPartyAdvice},
 	{"GEN-FEWLINES", catalog.Warning, MissingLines | UselessLines, "less than 2% of the code has line information, and that part does not appear to be application code",

@@ -11,7 +11,7 @@ var refusalTexts = map[api.Refusal]struct{ text, next string }{
 	api.RefusedNoToken:      {"symbols need a token", useDebug},
 	api.RefusedInvalidToken: {"the token is not valid", "find the token and the client's address in the audit log, and replace the token"},
 	api.RefusedSource:       {"source files need a token", useDebug},
-	api.RefusedEmbedded:     {"the file embeds source code", "give the developer a token that may read sources, or build without `-g3` and embedded sources"},
+	api.RefusedEmbedded:     {"the file embeds source code", "ask the developer to use `symkeep debug` with a token that may read sources, or build without `-g3` and embedded sources"},
 	api.RefusedScope:        {"the token's scope excludes it", "if the developer should have it, create a token with a wider scope"},
 }
 

@@ -68,6 +68,13 @@ func (r Route) FilteredForPushers() Route {
 	return r
 }
 
+// ForAllProducts returns a route that accepts a scoped token if it can read every product, and only lacks source access. Its handler
+// must send no source code.
+func (r Route) ForAllProducts() Route {
+	r.allProducts = true
+	return r
+}
+
 // ForDebuggers returns a reader route that also accepts debugger tokens, except from the web interface. Its handler must send
 // nothing from the catalog.
 func (r Route) ForDebuggers() Route {
@@ -76,9 +83,9 @@ func (r Route) ForDebuggers() Route {
 }
 
 // scopedRole returns the lowest role with which a scoped token may use the route. No scoped token is an operator.
-func (r Route) scopedRole() catalog.Role {
+func (r Route) scopedRole(rc *fasthttp.RequestCtx) catalog.Role {
 	switch {
-	case r.filtered:
+	case r.filtered, r.allProducts && gate.ReadsAllProducts(rc):
 		return catalog.RoleReader
 	case r.forPushers, r.Role == catalog.RolePusher:
 		return catalog.RolePusher
@@ -217,7 +224,7 @@ func (s *Server) authorize(rq *Request, r *mountedRoute) error {
 	if err := s.public.gate.AuthorizeFiltered(rq.RequestCtx, need, r.secret); err != nil {
 		return err
 	}
-	if err := gate.AuthorizeScope(rq.RequestCtx, r.scopedRole()); err != nil {
+	if err := gate.AuthorizeScope(rq.RequestCtx, r.scopedRole(rq.RequestCtx)); err != nil {
 		return err
 	}
 	if r.Role == catalog.RolePusher && !r.nonDestructive {

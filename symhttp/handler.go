@@ -22,6 +22,7 @@ type Handler struct {
 
 	drains         bool // see Draining
 	filtered       bool // see Route.Filtered
+	allProducts    bool // see Route.ForAllProducts
 	forPushers     bool // see Route.FilteredForPushers
 	forDebuggers   bool // see Route.ForDebuggers
 	nonDestructive bool // see Route.NonDestructive

@@ -21,7 +21,7 @@ type MissingSymbols interface {
 func Missing(node MissingSymbols) symhttp.Group {
 	h := missing{node}
 	return group(
-		symhttp.Get("/api/v1/missing", reader, symhttp.Query(h.listMissing, missingParams...), "list missing symbols that debuggers have requested"),
+		symhttp.Get("/api/v1/missing", reader, symhttp.Query(h.listMissing, missingParams...), "list missing symbols that debuggers have requested").ForAllProducts(),
 		symhttp.Post("/api/v1/missing/ignore", operator, symhttp.AuditBody, symhttp.Change(node.IgnoreModules), "change which names the list of missing symbols ignores"),
 	)
 }

@@ -29,7 +29,7 @@ func Status(node StatusReporter) symhttp.Group {
 		symhttp.Get("/api/v1/cluster", reader, symhttp.Show(h.cluster), "show members, disks, replicas and alarms").FilteredForPushers(),
 		symhttp.Get("/api/v1/cluster/copies", reader, symhttp.Show(node.CountCopies), "count the replicas on running nodes"),
 		symhttp.Get("/api/v1/connect", gate.Anybody, symhttp.Show(node.ClientSettings), "show the cluster URL and which clients need a token"),
-		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests, testParam), "list recent debugger requests from the caller's IP address"),
+		symhttp.Get("/api/v1/debugger-requests", reader, symhttp.Query(h.debuggerRequests, testParam), "list recent debugger requests from the caller's IP address").ForAllProducts(),
 	)
 }
 

@@ -18,3 +18,8 @@ func AuthorizeScope(rc *fasthttp.RequestCtx, need catalog.Role) error {
 	}
 	return errmsg.New(api.ErrRefused, remedy.UseUnscopedToken.With(), "token %s (%s) is a scoped token, which this request does not accept", t.ID(), t.Label)
 }
+
+// ReadsAllProducts reports whether the token of an authorized request is not limited to some products.
+func ReadsAllProducts(rc *fasthttp.RequestCtx) bool {
+	return len(rc.UserValue(callerKey{}).(*access.Caller).Token.Scope().Products) == 0
+}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,8 +30,8 @@ func TestAdviceOnCrashes(t *testing.T) {
 	})
 }
 
-// crashPage uploads a dump, and returns the text of the page and whether it has a red banner.
-func (u *adviceUser) crashPage(dump string) (text string, isRed bool) {
+// crashPage uploads a dump, and returns the text of the page and whether it says that one of the user's own modules lacks files.
+func (u *adviceUser) crashPage(dump string) (text string, hasGap bool) {
 	u.Helper()
 	content, err := os.ReadFile(dump)
 	if err != nil {
@@ -53,7 +54,7 @@ func (u *adviceUser) crashPage(dump string) (text string, isRed bool) {
 	if err != nil || response.StatusCode != http.StatusOK {
 		u.Fatalf("crash page = %d, %v", response.StatusCode, err)
 	}
-	return pageText(page), bytes.Contains(page, []byte(`bad" role="status"`))
+	return pageText(page), regexp.MustCompile(`(?s)id="missing"[^>]*>\s*<p>(<strong>|Files are)`).Match(page)
 }
 
 // requestDebugFiles requests the files for a dump as gdb would, so that the node counts the misses.
@@ -86,8 +87,8 @@ func crashInLibraryWithoutID(u *adviceUser) {
 	u.follow(u.run(1, "symbolicate "+inLibrary), "release accept")
 	u.run(0, "symbolicate "+inLibrary)
 	wantNoAlert := func(core string) {
-		if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "Which build crashed?") {
-			u.Errorf("the banner is red (%t), or the page asks for a build:\n%s", isRed, page)
+		if page, hasGap := u.crashPage(core); hasGap || strings.Contains(page, "Which build crashed?") {
+			u.Errorf("the page has a gap (%t), or the page asks for a build:\n%s", hasGap, page)
 		}
 	}
 	wantNoAlert(inLibrary)
@@ -98,8 +99,8 @@ func pushSystemLibraries(u *adviceUser) {
 	core := u.crashInLibc("libc-user")
 	page, _ := u.crashPage(core)
 	u.follow(page, "push --product system", "SYSTEM", "debian", "FILE...", "/lib/x86_64-linux-gnu/libc.so.6")
-	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, "--product system") {
-		u.Errorf("after the push, the banner is red (%t) or the advice remains:\n%s", isRed, page)
+	if page, hasGap := u.crashPage(core); hasGap || strings.Contains(page, "--product system") {
+		u.Errorf("after the push, the page has a gap (%t) or the advice remains:\n%s", hasGap, page)
 	}
 	if stacks := coreStacks(u.T, u.node, core, "--sysroot", u.TempDir()); !stacks.Certain {
 		u.Errorf("the stack is not certain: %q", stacks.Notes)
@@ -109,8 +110,8 @@ func pushSystemLibraries(u *adviceUser) {
 
 	u.build("other/ld-linux-x86-64.so.2", "-shared", "-s")
 	u.push(0, "--product system --version other other")
-	if page, isRed := u.crashPage(core); isRed {
-		u.Errorf("the libraries of another system turn the banner red:\n%s", page)
+	if page, hasGap := u.crashPage(core); hasGap {
+		u.Errorf("the libraries of another system cause a gap on the page:\n%s", page)
 	}
 }
 
@@ -124,16 +125,16 @@ func crashInVendorLibrary(u *adviceUser) {
 	runTool(u.T, "gcc", "-g", "-Wl,--build-id", "-o", app, filepath.Join(u.dir, "till.c"), library)
 	core := dumpCore(u.T, app, "null")
 	u.push(0, "--product till --version 1 out")
-	page, isRed := u.crashPage(core)
+	page, hasGap := u.crashPage(core)
 	const onPage = "accept the gap on the page of its version"
-	if !isRed || !strings.Contains(page, onPage) {
-		u.Errorf("without a waiver, the banner is not red (%t) or the advice is missing:\n%s", isRed, page)
+	if !hasGap || !strings.Contains(page, onPage) {
+		u.Errorf("without a waiver, the page has no gap (%t) or the advice is missing:\n%s", hasGap, page)
 	}
 	u.requestDebugFiles(core)
 
 	u.follow(u.run(1, "find "+core), "release accept")
-	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, onPage) {
-		u.Errorf("with a waiver, the banner is red (%t) or the advice remains:\n%s", isRed, page)
+	if page, hasGap := u.crashPage(core); hasGap || strings.Contains(page, onPage) {
+		u.Errorf("with a waiver, the page has a gap (%t) or the advice remains:\n%s", hasGap, page)
 	}
 	if text := u.run(0, "symbolicate "+core); strings.Contains(text, "release accept") {
 		u.Errorf("with a waiver, the advice remains:\n%s", text)
@@ -151,8 +152,8 @@ func addSuggestedUpstream(u *adviceUser) {
 	added := u.run(0, u.suggestion(u.run(1, "find "+core), "upstream add debian")+" "+standIn)
 	_, next, _ := strings.Cut(added, "next: symkeep ")
 	u.run(0, next)
-	if page, isRed := u.crashPage(core); isRed || strings.Contains(page, onPage) {
-		u.Errorf("with the upstream, the banner is red (%t) or the advice remains:\n%s", isRed, page)
+	if page, hasGap := u.crashPage(core); hasGap || strings.Contains(page, onPage) {
+		u.Errorf("with the upstream, the page has a gap (%t) or the advice remains:\n%s", hasGap, page)
 	}
 }
 

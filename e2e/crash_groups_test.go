@@ -94,6 +94,7 @@ func TestCrashGroups(t *testing.T) {
 	read := chromedp.Click(`//button[.="Analyze"]`)
 	tab.look("crashes", n.url()+"/ui/crashes", "Drop crash dumps", axeCore(t))
 	tab.do("read the folder", chromedp.SetUploadFiles("#file", files), read, chromedp.WaitVisible("#groups"))
+	tab.do("a reload keeps the groups", script("window.isOld = true"), chromedp.Reload(), holds("!window.isOld"), chromedp.WaitVisible("#groups"))
 	has(tab.text("main"), "6 crashes in 3 groups", "monday.tar.gz/cut.core", "1 other file skipped", "shop 2.2 ×2")
 	shown := evaluate[[]string](tab, `Array.from(document.querySelectorAll(".signature b"), (b) => b.textContent)`)
 	if !slices.EqualFunc(shown, all.Groups, func(s string, g api.CrashGroup) bool { return s == g.Signature.Frames[0] }) {
@@ -120,7 +121,7 @@ func TestCrashGroups(t *testing.T) {
 		dataTransfer.items.add(new File(["path base"], "symkeep-rules.txt"));
 		dispatchEvent(new DragEvent("drop", {dataTransfer})); }`)
 	tab.do("drop it with rules", chromedp.WaitVisible(`//h1[.="3 crashes in 2 groups"]`))
-	tab.do("read one dump", chromedp.SetUploadFiles("#file", []string{one}), read, chromedp.WaitVisible("#stacks"))
+	tab.do("read one dump", chromedp.Click("#another > summary"), chromedp.SetUploadFiles("#file", []string{one}), read, chromedp.WaitVisible("#stacks"))
 	tab.look("crash-version", evaluate[string](tab, "location.href"), "shop 2.2, commit "+commit[:7], axeCore(t))
 	has(evaluate[string](tab, `document.querySelector(".repository").href`), link)
 	if left, _ := filepath.Glob(filepath.Join(n.dir, "tmp", "symkeep-*")); left != nil {

@@ -38,21 +38,24 @@ func TestFindPage(t *testing.T) {
 	tab := browse(t)
 	n := e.nodes[0]
 	tab.do("read a core dump", chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(n.url()+"/ui/find"), chromedp.WaitVisible("#file"),
-		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible("#modules table"))
+		chromedp.SetUploadFiles("#file", []string{core}), chromedp.Click(`//button[.="Analyze"]`), chromedp.WaitVisible("#missing"))
 	tab.do("show the settings", chromedp.Click("#debugger > summary"))
 	page := tab.text("main")
 	setting := `export DEBUGINFOD_URLS="` + n.url() + " " + e.nodes[1].url()
-	for _, want := range []string{"SIGABRT", "libshop.so: no symbols.", "1 of 2 modules has no symbols on this server: libshop.so.", "Another build was pushed, but not this one.", "Push the files from the build that you are debugging.", setting} {
+	for _, want := range []string{"SIGABRT", "libshop.so: no symbols.", "Another build was pushed, but not this one.", "Push the files from the build that you are debugging.", setting} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page has no %q:\n%s", want, page)
 		}
 	}
+	if count := strings.Count(evaluate[string](tab, `document.querySelector("main").textContent`), "Push the files"); count != 1 {
+		t.Errorf("the page has the advice %d times, want 1", count)
+	}
 	tab.look("crash-dump", evaluate[string](tab, "location.href"), "libshop.so", axeCore(t)) // the address alone leads to the result
 	tab.do("fit the manual", prefer("light"), chromedp.EmulateViewport(814, 416))
-	evaluate[bool](tab, `document.querySelector("#stacks ~ h2").scrollIntoView(); scrollBy(0, -12); true`)
+	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("crash-dump.png")
 	e.push(t, 0, "shop", "libshop.so")
-	tab.do("look again", chromedp.Reload(), chromedp.WaitVisible(".message.good"), shows("#outdated", "libshop.so"))
+	tab.do("look again", chromedp.Reload(), shows("#outdated", "libshop.so"))
 	tab.do("drop the dump again", drop(core), chromedp.WaitNotPresent("#outdated"))
 	if stack := tab.text("#stacks"); !strings.Contains(stack, "lib.c:2") {
 		t.Errorf("the stack has no line of the library that was pushed since:\n%s", stack)
@@ -63,7 +66,7 @@ func TestFindPage(t *testing.T) {
 // testConnection starts a test in the browser, and asks another node for a symbol.
 func (e *explaining) testConnection(t *testing.T, tab tab) {
 	t.Helper()
-	tab.do("start a test", chromedp.EmulateViewport(1200, 560), chromedp.Navigate(e.nodes[0].url()+"/ui/connect"), chromedp.Click(`//a[.="Test your settings"]`),
+	tab.do("start a test", chromedp.EmulateViewport(1200, 560), chromedp.Navigate(e.nodes[0].url()+"/ui/connect"),
 		chromedp.Click(`//a[.="Test now"]`), chromedp.WaitVisible("#test[data-live]"))
 	req, err := http.NewRequest("GET", e.nodes[1].url()+"/none.pdb/3249D99D0C4049318610F4E4FB0B69361/none.pdb", nil)
 	if err != nil {
@@ -76,7 +79,7 @@ func (e *explaining) testConnection(t *testing.T, tab tab) {
 	}
 	resp.Body.Close()
 	tab.do("the request arrives", chromedp.WaitVisible(`//*[@id="requests"]//tr[contains(., "not found") and contains(., "Microsoft-Symbol-Server/10") and contains(., "`+e.nodes[1].name+`")]`))
-	evaluate[bool](tab, "scrollTo(0, 0); true")
+	evaluate[bool](tab, `document.querySelector("#test").scrollIntoView(); true`)
 	tab.take("connect-test.png")
 	tab.do("the page explains the miss", chromedp.Click("#requests td a"), chromedp.WaitVisible(`//strong[contains(., "none.pdb")]`))
 }

@@ -142,7 +142,7 @@ func TestFindExplains(t *testing.T) {
 	e.run(t, "objcopy", "--only-keep-debug", filepath.Join(e.dir, "app"), filepath.Join(e.dir, "app.debug"))
 	e.run(t, "strip", filepath.Join(e.dir, "app"))
 	mustPush(t, e.nodes[0].url(), "app", "--allow", "GEN-NOLINES", filepath.Join(e.dir, "app"))
-	e.want(t, debug, api.AnswerNeverSeen, "the binary or debug file with the same ID", "only the executable was pushed")
+	e.want(t, debug, api.AnswerNeverSeen, "the binary or debug file with the same ID", "push the unstripped file")
 	e.want(t, e.ids["app"], api.AnswerPartial, "only the executable is served", "push the unstripped file")
 	whole := e.push(t, 0, "app", "app.debug")
 	e.want(t, "http://127.0.0.1:8480/"+debug, api.AnswerServed, "package "+whole, "")
@@ -159,7 +159,7 @@ func TestFindExplains(t *testing.T) {
 
 	write(t, filepath.Join(e.dir, "win.sym"), fmt.Sprintf(goodSym, 1))
 	win := e.push(t, 0, "win", "win.sym")
-	e.want(t, "win.pdb/222222222222222222222222222222222/win.sym", api.AnswerNeverSeen, "the same GUID with a different age", "come from different linker runs")
+	e.want(t, "win.pdb/222222222222222222222222222222222/win.sym", api.AnswerNeverSeen, "the same GUID with a different age", "generated together with this binary")
 	e.want(t, "22222222-2222-2222-2222-222222222222-1", api.AnswerServed, "package "+win, "")
 	e.run(t, bin, "package", "delete", win, "--yes", "--reason", "wrong branch", "--server", e.nodes[2].url())
 	e.want(t, "22222222-2222-2222-2222-222222222222-1", api.AnswerDeleted, ": wrong branch on ", "symkeep package undelete "+win)

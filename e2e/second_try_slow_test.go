@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,14 +70,16 @@ func (o admin) reloadCrash() {
 	write(o, program+".c", returnedCalls)
 	command(o, need(o, "gcc"), "-g", "-O2", "-Wl,--build-id", "-o", program, program+".c")
 	command(o, need(o, "gdb"), "-batch", "-iex", "set debuginfod enabled off", "-ex", "run", "-ex", "generate-core-file "+core, program)
-	o.do("drop the dump", o.open("crashes"), drop(core), shows(".message.warn", "optimized: no symbols"), shows(".message.warn", "is missing for optimized"))
+	o.do("drop the dump", o.open("crashes"), drop(core), shows(".message.warn", "optimized: no symbols"))
 	o.do("a reload changes nothing", chromedp.Reload(), shows(".message.warn", "optimized: no symbols"), chromedp.WaitNotPresent("#outdated"))
 	o.run("push", "--product", "optimized", "--version", "1", program)
 	o.do("reload", chromedp.Reload(), shows("#stacks", "optimized.c"))
-	if page := evaluate[string](o.tab, `document.querySelector("main").textContent`); strings.Contains(page, "returned_") {
-		o.Fatalf("the page shows functions that had returned:\n%s", o.text("#stacks"))
+	callers := evaluate[[]string](o.tab, `Array.from(document.querySelectorAll("#stacks .call"), (row) => row.textContent).slice(1)`)
+	isUnmarked := func(row string) bool { return !strings.Contains(row, "guess") && !strings.Contains(row, "scanned") }
+	if !strings.Contains(strings.Join(callers, ""), "main") || slices.ContainsFunc(callers, isUnmarked) {
+		o.Fatalf("the link has the callers %q, want main, and all marked as guesses", callers)
 	}
-	o.do("drop it again", shows("#outdated", "Drop the dump again"), drop(core), shows("#stacks", "work"), chromedp.WaitNotPresent("#outdated"))
+	o.do("drop it again", shows("#outdated", "drop it again"), drop(core), shows("#stacks", "work"), chromedp.WaitNotPresent("#outdated"))
 	o.do("the new link is right", chromedp.Reload(), shows("#stacks", "work"), chromedp.WaitNotPresent("#outdated"))
 }
 
@@ -92,7 +95,7 @@ func (o admin) keepCrashMessage() {
 	const first, second = "the cart is empty", "the till is closed"
 	back := script("history.back()")
 	o.do("drop a crash", o.open("crashes"), drop(o.crashLog(first)), shows("main", first))
-	o.do("Details and Back", script("window.notReloaded = true"), chromedp.Click(`//a[.="Details"]`), back, shows("main", first))
+	o.do("a link within the page, and Back", script("window.notReloaded = true"), chromedp.Click(`//a[.="What is missing?"]`), back, shows("main", first))
 	o.endLogin()
 	o.do("drop another one", drop(o.crashLog(second)), shows("#failure", "Your login has ended"))
 	o.logInAgain()
@@ -100,7 +103,7 @@ func (o admin) keepCrashMessage() {
 	if !evaluate[bool](o.tab, "window.notReloaded === true") {
 		o.Error("the page was reloaded, which loses the message")
 	}
-	o.do("leave the page", chromedp.Click(`//nav/a[.="Missing"]`), shows("h1", "Missing symbols"))
+	o.do("leave the page", chromedp.Click(`//nav/a[.="Missing symbols"]`), shows("h1", "Missing symbols"))
 	o.do("come back", back, shows("main", first), script("history.forward()"), shows("h1", "Missing symbols"), back, shows("main", first))
 	o.do("a reload asks the server again", chromedp.Reload(), shows("main", "left out of this link"))
 }
@@ -188,6 +191,7 @@ func (o admin) ignoreMisses() {
 	o.do("a part of a name", ignore("driver"), shows(".notice.bad", "only a part of driver.pdb"))
 	o.do("a name that is not listed", ignore("later.pdb"), shows(".notice.warn", "No missing file matches"), chromedp.WaitNotPresent(".notice.good"))
 	o.do("the ID of a named module", ignore(id), shows(".notice.good", "1 missing file"), chromedp.WaitNotPresent(`//td[contains(., "driver.pdb")]`))
+	o.run("missing", "ignore", "elsewhere.pdb") // a change since the page was loaded is no conflict
 	o.do("the button of a row", chromedp.Click(`td button[value^=aabbccdd]`), shows(".notice.good", "aabbccdd"), chromedp.WaitNotPresent("td"))
 	o.do("ignored rows are marked", o.open("missing?ignored=true"), shows("td .mark", "ignored"), chromedp.WaitNotPresent("td button"))
 }

@@ -16,11 +16,11 @@ import (
 // and from symbol files, so they may contain any character.
 type Crash struct {
 	Headline Headline
-	Machine  string   // the system and the time, as far as the file records them
-	Reason   string   // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
-	Threads  []Thread // the crashing thread first
-	Gaps     []Gap    // modules of the system last
-	Notes    []string // what the file lacks
+	Machine  string         // the system and the time, as far as the file records them
+	Reason   string         // such as "SIGSEGV / SEGV_MAPERR at 0x0"; empty if the file records none
+	Threads  []Thread       // the crashing thread first
+	Gaps     []Gap          // modules of the system last
+	Notes    []api.Advisory // what the file lacks
 }
 
 // A Thread is a stack, and the threads that have it.
@@ -69,10 +69,24 @@ type Gap struct {
 
 // NewCrash arranges stacks for people.
 func NewCrash(s api.Stacks) Crash {
-	c := Crash{Reason: crashReason(s.Info), Threads: groupThreads(s), Gaps: gaps(s.Modules), Notes: s.Notes}
+	c := Crash{Reason: crashReason(s.Info), Threads: groupThreads(s), Gaps: gaps(s.Modules), Notes: mergeNotes(s.Notes, s.Advisories)}
 	c.Machine = joinSet(", ", CrashSystem(s.System), CrashTime(s.Info))
 	c.Headline = newHeadline(s)
 	return c
+}
+
+// mergeNotes joins the notes that have the same remedy, so that it is shown once.
+func mergeNotes(lines []string, parts api.Advisories) (notes []api.Advisory) {
+	for _, line := range lines {
+		note := parts.Of(line)
+		i := slices.IndexFunc(notes, func(other api.Advisory) bool { return other.Remedy == note.Remedy })
+		if i < 0 || note.Remedy.IsZero() {
+			notes = append(notes, note)
+		} else {
+			notes[i].Text += "; " + note.Text
+		}
+	}
+	return notes
 }
 
 // Name returns the function of a call, or its address if the function is unknown.

@@ -13,6 +13,8 @@ import (
 type Dump struct {
 	Lacking, Complete []Lookup
 	Vendor            []Lookup // system libraries, runtimes and accepted gaps, whose symbols nobody is expected to push
+
+	hasPartial bool // the debug info of a lacking module is served, at least in part
 }
 
 // NewDump sorts modules by what the user can do about them.
@@ -28,9 +30,15 @@ func NewDump(modules []api.ModuleReport) (d Dump) {
 			d.Complete = append(d.Complete, l)
 		default:
 			d.Lacking = append(d.Lacking, l)
+			d.hasPartial = d.hasPartial || hasDebugInfo(m)
 		}
 	}
 	return d
+}
+
+func hasDebugInfo(m *api.ModuleReport) bool {
+	a := m.Best(api.KeyDebug)
+	return a != nil && (a.IsServed() || a.Answer == api.AnswerPartial)
 }
 
 // decisive returns the answer that best explains the state of a module: why it lacks symbols, or that it has
@@ -73,19 +81,27 @@ func (d Dump) Sentence() string {
 	case total == 0:
 		return "This file lists only system and runtime modules, whose symbols come from their vendors."
 	case lacking == 0 && len(d.LackingVendors()) > 0:
-		own := "Your module has symbols."
-		if total > 1 {
-			own = "Your " + Count(total, "module") + " have symbols."
-		}
-		return own + " Symbols are missing for " + Count(len(d.LackingVendors()), vendorModule) + "."
+		return d.CompleteSentence() + " Symbols are missing for " + Count(len(d.LackingVendors()), vendorModule) + "."
 	case lacking == 0:
 		return "Nothing is missing. This server has symbols for " + Count(total, "module") + "."
+	case slices.ContainsFunc(d.Lacking, Lookup.MayBeOutOfScope):
+		return "This token cannot find the files of " + Names(d.Lacking) + "."
+	case d.hasPartial:
+		return "Some files of " + Names(d.Lacking) + " are missing on this server."
 	case total == 1:
 		return d.Lacking[0].Name + " has no symbols on this server."
 	case lacking == 1:
 		return fmt.Sprintf("1 of %s has no symbols on this server: %s.", Count(total, "module"), d.Lacking[0].Name)
 	}
 	return fmt.Sprintf("%d of %s have no symbols on this server: %s.", lacking, Count(total, "module"), Names(d.Lacking))
+}
+
+// CompleteSentence counts the user's own modules that have symbols.
+func (d Dump) CompleteSentence() string {
+	if len(d.Complete) == 1 {
+		return "Your module has symbols."
+	}
+	return "Your " + Count(len(d.Complete), "module") + " have symbols."
 }
 
 // Names lists the names of the first lookups, and counts the others.

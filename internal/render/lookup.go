@@ -50,11 +50,18 @@ func (l Lookup) VendorState() string {
 	if l.Key != nil && UpstreamCell(l.Key.Upstreams) != "" {
 		return UpstreamCell(l.Key.Upstreams)
 	}
-	if l.Role == api.KeyDebug && l.hasOtherArtifact() {
+	return l.PlainState()
+}
+
+// PlainState is like State, but describes a near miss in words that need no explanation.
+func (l Lookup) PlainState() string {
+	switch {
+	case l.Role == api.KeyDebug && l.hasOtherArtifact():
 		return "binary only"
-	}
-	if l.Role == api.KeyImage && l.hasOtherArtifact() {
+	case l.Role == api.KeyImage && l.hasOtherArtifact():
 		return "debug info only"
+	case l.Key != nil && l.Key.Answer == api.AnswerNeverSeen:
+		return "missing"
 	}
 	return l.State()
 }
@@ -104,7 +111,7 @@ func (l Lookup) Reason() string {
 
 // notPushed says what was pushed instead of a file that no package has.
 func (l Lookup) notPushed() string {
-	if len(l.Key.Near) == 0 && l.Key.Limited {
+	if l.MayBeOutOfScope() {
 		return "not found in the products that this token can read"
 	}
 	if len(l.Key.Near) == 0 && l.Role == api.KeyImage {
@@ -132,6 +139,12 @@ func (l Lookup) notPushed() string {
 	}
 }
 
+// OtherProductAdvice is for a file that a scoped token cannot find. It is the same for every key, so it reveals nothing about other products.
+const OtherProductAdvice = "if the file belongs to another product, ask an operator for a token that includes that product"
+
+// MayBeOutOfScope reports whether the file may be in a product that the token cannot read.
+func (l Lookup) MayBeOutOfScope() bool { return l.Key != nil && l.Key.Limited && len(l.Key.Near) == 0 }
+
 // Advice returns what to do if the file is not served.
 func (l Lookup) Advice() remedy.Remedy {
 	switch {
@@ -141,6 +154,8 @@ func (l Lookup) Advice() remedy.Remedy {
 		return remedy.Remedy{}
 	case l.Key.IsUnknownBuild() && UpstreamAdvice(l.Key.Upstreams) != "":
 		return remedy.Say("%s", UpstreamAdvice(l.Key.Upstreams))
+	case l.Key.Answer == api.AnswerNeverSeen && l.MayBeOutOfScope() && l.Key.Remedy == "":
+		return remedy.Say("%s; otherwise push its build", OtherProductAdvice)
 	case l.Key.Answer == api.AnswerNeverSeen && (len(l.Key.Near) == 0 || l.Key.Near[0].Relation == api.OtherID):
 		return remedy.Join("; ", remedy.Say("push the files from the build that you are debugging"), bothForms(l.Key.Remedy, l.Key.Advice))
 	}

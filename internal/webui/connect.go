@@ -3,6 +3,7 @@ package webui
 import (
 	"net/http"
 
+	"symkeep/internal/api"
 	"symkeep/internal/render/tools"
 )
 
@@ -17,6 +18,7 @@ type connectView struct {
 	Builds    builds
 	Get       download
 	Uploaders []guide
+	MayTest   bool
 	Test      *connectTest // nil if the visitor has not started a test
 	Own       *ownTokens   // may be nil
 }
@@ -47,6 +49,7 @@ func (u *UI) connect(r request) (*Page, error) {
 		return nil, err
 	}
 	v.Get = s.download(programs.Programs)
+	v.MayTest = readsAllProducts(r.who)
 	v.Own = u.ownTokens(r)
 	v.fillInNewToken(r)
 	v.Prepare.Test = r.param("test")
@@ -63,6 +66,9 @@ func (u *UI) connect(r request) (*Page, error) {
 	p.Content = v
 	return p, nil
 }
+
+// readsAllProducts reports whether a visitor's scope excludes at most source files.
+func readsAllProducts(who api.Identity) bool { return !who.Limited() || len(who.Products) == 0 }
 
 // forTools returns the facts from which the settings of debuggers and profilers follow.
 func (s server) forTools() tools.Server {

@@ -26,7 +26,7 @@ type download struct {
 
 func (s server) download(programs []api.Program) download {
 	from := s.pushURL() + api.ProgramsPath
-	g := guide{ID: "program", Program: "Download symkeep", Where: "Run this in a directory that is on the PATH. No token is required.",
+	g := guide{ID: "program", Program: "With curl", Where: "Run this in a directory that is on the PATH. No token is required.",
 		Settings: []string{"curl " + s.ifOwn("--cacert ca.crt ") + "-fo symkeep.new " + from + "$(uname -s)-$(uname -m) && chmod +x symkeep.new && mv symkeep.new symkeep"}}
 	if slices.ContainsFunc(programs, func(p api.Program) bool { return p.System == "windows-amd64" }) {
 		g.Settings = append(g.Settings, "curl.exe "+s.ifOwn("--cacert ca.crt --ssl-no-revoke ")+"-fo symkeep.exe "+from+"windows-amd64")

@@ -19,6 +19,7 @@ type connectTest struct {
 	Arrived int    // number of requests
 	Refused bool   // the debugger does not accept the certificate
 	Problem string // why a request failed; empty if none did
+	Remedy  string // for Problem; may be empty
 
 	Silent []string // nodes that did not respond
 }
@@ -63,21 +64,41 @@ func (u *UI) test(ctx context.Context, started string) (*connectTest, *Table, er
 	if len(t.Rows) >= api.MaxDebuggerRequests {
 		t.Caption += ": only the latest " + render.Number(api.MaxDebuggerRequests) + " of each node"
 	}
-	test := &connectTest{Running: true, From: got.From, Silent: got.Silent, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests), Problem: latestProblem(got.Requests)}
+	test := &connectTest{Running: true, From: got.From, Silent: got.Silent, Arrived: len(t.Rows), Refused: refusesCertificate(got.Requests)}
+	if q, ok := latestFailure(got.Requests); ok {
+		test.Problem, test.Remedy = answerOf(q).Text, remedyFor(q)
+	}
 	return test, t, nil
 }
 
-// latestProblem returns why the latest failed request has failed, or "". A request doesn't count if the debugger has repeated it
+// latestFailure returns the latest request that has failed. A request doesn't count if the debugger has repeated it
 // since, as some do with a token after the server has asked for one. The list starts with the latest request.
-func latestProblem(list []api.DebuggerRequest) string {
+func latestFailure(list []api.DebuggerRequest) (_ api.DebuggerRequest, ok bool) {
 	repeated := map[string]bool{}
 	for _, q := range list {
-		if answer := answerOf(q); answer.Mark == "bad" && !q.RefusedCertificate && !repeated[q.Path] {
-			return answer.Text
+		if answerOf(q).Mark == "bad" && !q.RefusedCertificate && !repeated[q.Path] {
+			return q, true
 		}
 		repeated[q.Path] = true
 	}
+	return api.DebuggerRequest{}, false
+}
+
+// remedyFor says what to do about a failed request, or returns "".
+func remedyFor(q api.DebuggerRequest) string {
+	switch {
+	case q.TokenError != "":
+		return "Check the token in your debugger's settings."
+	case q.Withheld == api.WithheldScope:
+		return "Ask an operator for a token that includes it."
+	case q.Withheld != "" || asksForToken(q.Status):
+		return "Start the debugger with `symkeep debug`, which sends the token of your login."
+	}
 	return ""
+}
+
+func asksForToken(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusNotAcceptable
 }
 
 // refusesCertificate reports whether the first and latest entry is a refusal, with no request at about the same time. gdb connects to
@@ -110,13 +131,15 @@ func answerOf(q api.DebuggerRequest) Cell {
 		c.Text, c.Mark = reason, "bad"
 		return c
 	}
+	if asksForToken(q.Status) {
+		c.Text, c.Mark = "the request needs a token", "bad"
+		return c
+	}
 	switch q.Status {
 	case http.StatusOK, http.StatusPartialContent, http.StatusNotModified, http.StatusFound:
 		c.Text, c.Mark = "served", "good"
 	case http.StatusNotFound:
 		c.Text, c.Mark = "not found", "warn"
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotAcceptable:
-		c.Text, c.Mark = "the request needs a token", "bad"
 	case 0:
 		c.Text, c.Mark = "connection reset", "bad"
 	default:

@@ -28,6 +28,7 @@ func TestConnectTestResult(t *testing.T) {
 		{"a probe after the refusal", []api.DebuggerRequest{at(6, "probe", 404), at(5, "a", 401)}, bad},
 		{"a reset", []api.DebuggerRequest{at(5, "a", 0)}, bad},
 		{"withheld source code", []api.DebuggerRequest{withheld, at(5, "a", 200)}, bad},
+		{"the remedy for it", []api.DebuggerRequest{withheld}, "source access. Start the debugger with <code>symkeep debug"},
 		{"a token on request", []api.DebuggerRequest{at(5, "a", 200), at(5, "a", 401)}, good},
 		{"a corrected token", []api.DebuggerRequest{at(30, "a", 200), at(5, "a", 401)}, good},
 		{"a later miss", []api.DebuggerRequest{at(30, "vdso", 404), at(5, "a", 406)}, bad},

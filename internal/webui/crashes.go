@@ -28,10 +28,11 @@ type groupsView struct {
 	api.CrashGroups
 	Summary   string
 	Shown     []groupView
-	Gaps      []moduleGap // of the visitor's own modules
-	Upstreams []string    // to add
+	Upstreams []string // to add
+	Missing   missingFiles
+	Marks     usedMarks
 
-	FailedNames, GapNames []string
+	FailedNames []string
 }
 
 type groupView struct {
@@ -56,18 +57,19 @@ type crashRow struct {
 
 // showGroups adds the crashes of many files to a page.
 func (v *findView) showGroups(all api.CrashGroups, p *Page) {
-	rest := render.NewCrash(api.Stacks{Modules: all.Lacking})
+	rest := render.NewCrash(api.Stacks{Modules: all.Lacking, Notes: all.Notes, Advisories: all.Advisories})
 	g := &groupsView{CrashGroups: all, Summary: capitalized(render.GroupsSummary(all)), Upstreams: adviceTexts(rest.UpstreamsToAdd())}
-	g.Gaps = moduleGaps(slices.DeleteFunc(rest.Gaps, func(g render.Gap) bool { return g.Vendor }))
-	for _, gap := range g.Gaps {
-		g.GapNames = append(g.GapNames, gap.Name)
-	}
+	own := slices.DeleteFunc(rest.Gaps, func(g render.Gap) bool { return g.Vendor })
+	g.Missing = newMissingFiles(own, rest.Notes, len(own)) // the page has no table of modules
+	g.Missing.Behind = all.Behind
 	for _, f := range all.Failed {
 		g.FailedNames = append(g.FailedNames, f.File)
 	}
 	for _, from := range render.NewCrashGroups(all.Groups) {
 		group := groupView{CrashGroup: from}
 		group.Stack = newThreadView(group.Thread)
+		g.Marks.add(group.Stack)
+		g.Marks.Guess = g.Marks.Guess || from.Doubt != ""
 		opened := false
 		for _, part := range group.Stack.Parts { // only the line that has crashed
 			for i := range part.Rows {

@@ -17,6 +17,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/cause"
 	"symkeep/internal/crash/dumps"
+	"symkeep/internal/render"
 )
 
 const findPath = "/ui/find"
@@ -34,7 +35,6 @@ type findView struct {
 	Groups   *groupsView
 	NoStacks string      // reason why a crash has no stacks
 	Posted   bool        // the page answers a form, and not its own address
-	Improved []string    // modules that have more files than when the dump was unwound
 	Choice   buildChoice // fills in the form for files, if the visitor has to send them again
 	stacks   *api.Stacks // of Crash, for its exports
 	Result   *findResult
@@ -42,11 +42,7 @@ type findView struct {
 	Guides   []guide // for the debuggers that probably use the file
 
 	sourcesDenied bool // to the visitor's token
-}
-
-// LacksSymbols reports whether the tables below a stack trace explain a problem.
-func (v findView) LacksSymbols() bool {
-	return len(v.Crash.Gaps) > 0 || v.Result == nil || v.Result.Mark == "bad"
+	isCut         bool // stacks lacks the threads or frames that did not fit into the link
 }
 
 // A findResult has one sentence each about the missing symbols, the reason, and the next step. The tables of
@@ -55,6 +51,7 @@ type findResult struct {
 	Mark      string // good, bad or warn
 	What, Why string
 	Next      string
+	Embedded  string   // says that a debugger needs a token for a served file
 	Behind    string   // reason why the answers may be out of date
 	Module    string   // name of the file, if the result is about one key
 	Upstreams []string // what each upstream does for the modules of a dump
@@ -85,7 +82,7 @@ func (u *UI) find(r request) (*Page, error) {
 // findPage returns the page with the result that fill adds.
 func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, error) {
 	v := findView{sourcesDenied: r.who.NoSources}
-	p := &Page{Title: "Find a symbol", Template: "find", Scripts: []string{"files.js", "crashes.js"}}
+	p := &Page{Title: "Crashes", Template: "find", Scripts: []string{"files.js", "crashes.js"}}
 	err := fill(&v, p)
 	if err == nil {
 		err = u.addContaining(r, &v, p)
@@ -98,13 +95,24 @@ func (u *UI) findPage(r request, fill func(*findView, *Page) error) (*Page, erro
 	if v.stacks != nil && err == nil {
 		p.Embedded, err = stackExports(*v.stacks)
 	}
+	if v.isCut {
+		for i := range p.Embedded {
+			p.Embedded[i].Caption = "Stack traces (incomplete)"
+		}
+	}
 	if v.Result != nil && err == nil {
 		var s server
 		s, err = u.server(r.Request)
 		v.Prepare, v.Guides = s.preparation(), s.guidesFor(v.Result.key, desktopOf(r.Request))
 	}
-	if v.Result == nil && v.Crash == nil && v.Groups == nil {
-		p.Title = "Crashes"
+	switch {
+	case v.Result == nil || v.Crash != nil:
+	case v.File != "":
+		p.Title = "Symbols for " + v.File
+	case v.Result.Mark == "good":
+		p.Title = "The symbols are available"
+	default:
+		p.Title = "Why is my symbol not found?"
 	}
 	p.Content = v
 	return p, err
@@ -124,15 +132,17 @@ func (u *UI) findLinked(r request, link string, v *findView, p *Page) error {
 		}
 		found.Find = &report
 	}
+	var improved []string
 	if l.Crash != nil {
 		crash := choiceOf(r).apply(*l.Crash)
 		stacks, err := u.api.Symbolicate(ctx, crash)
-		if v.Improved = l.improvedModules(stacks); v.Improved != nil {
+		if improved = l.improvedModules(stacks); improved != nil {
 			v.Choice = choiceOf(r)
-			stacks, err = u.api.Symbolicate(ctx, withoutGuesses(crash))
+			stacks, err = u.api.Symbolicate(ctx, withGuessesMarked(crash))
 		}
 		switch {
 		case err == nil:
+			l.noteCut(&stacks)
 			found.Stacks = &stacks
 		case found.Find != nil && isForVisitor(err):
 			found.NoStacks = message(err)
@@ -141,8 +151,9 @@ func (u *UI) findLinked(r request, link string, v *findView, p *Page) error {
 		}
 	}
 	v.show(found, l, choiceOf(r), p)
-	if v.LeftOut = l.LeftOut; v.Crash != nil && l.CutStacks {
-		v.Crash.LeftOut = true
+	v.LeftOut, v.isCut = l.LeftOut, l.CutStacks
+	if v.Crash != nil {
+		v.Crash.Missing.Improved = improved
 	}
 	return nil
 }
@@ -166,10 +177,17 @@ func (v *findView) show(found api.FileStacks, l fileLink, choice buildChoice, p 
 	v.Crash.Choice = newBuildForm(l, *found.Stacks, choice)
 	if found.Find != nil && found.Find.Modules != nil { // the result has the advice for all modules
 		v.Crash.Upstreams = nil
+		v.Crash.Missing.addUnreached(render.NewDump(withUnserved(*found.Find, found.Stacks).Modules).Lacking)
 	}
 	p.Title = strings.TrimSpace("Crash " + v.Crash.Where) // browsers record titles, so it has no message
 	if found.Find == nil || found.Find.Modules == nil {
 		p.Tables = append(gapTables(*found.Stacks), p.Tables...)
+	}
+	for _, t := range p.Tables {
+		t.ExportOnly = nil
+		if t.ID == "modules" && len(v.Crash.Missing.More) == 0 { // the advice is below the stack
+			t.ExportOnly = []string{adviceColumn}
+		}
 	}
 }
 

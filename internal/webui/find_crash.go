@@ -16,8 +16,6 @@ import (
 const (
 	sourceContext = 3      // lines before and after the line of a frame
 	maxRows       = 10_000 // on the page; a thread counts as one more
-	maxPlainNote  = 200    // bytes, or about two lines
-	maxGaps       = 3      // above the stacks; the tables below have all
 )
 
 // A crashView has the stacks of a crash.
@@ -27,38 +25,13 @@ type crashView struct {
 	Reason, System string
 	Upstreams      []string // to add
 	Threads        []threadView
-	LeftOut        bool        // some threads or frames are not shown
-	Gaps           []moduleGap // of the visitor's own modules
-	MoreGaps       int         // that only the tables list
-	Behind         string      // reason why the stacks may be out of date
-	Choice         *buildForm  // nil if all modules of the visitor have ids
+	LeftOut        bool       // some threads are not shown
+	Choice         *buildForm // nil if all modules of the visitor have ids
+	Missing        missingFiles
+	Marks          usedMarks
 
-	Notes []noteView // what the file lacks
-
-	Inlined, Scanned, Guess, Folded, Unread bool // the marks that the page has to explain
-	NoSources                               bool // frames have lines, but no package has their source files
-	SourcesDenied                           bool // the visitor's token may not read source files
-}
-
-// A moduleGap says which file a module lacks, and what to do.
-type moduleGap struct{ Name, Effect, Reason, Advice string }
-
-func moduleGaps(gaps []render.Gap) (views []moduleGap) {
-	for _, g := range gaps {
-		l := lookup{g.Lookup}
-		views = append(views, moduleGap{g.Name, g.Effect(), l.reason(), l.advice()})
-	}
-	return views
-}
-
-// A noteView is a note above the stacks. The remedy of a long one is collapsed, so that it doesn't push the frames off the screen.
-type noteView struct{ Summary, Details string }
-
-func newNoteView(note api.Advisory) noteView {
-	if len(note.Line()) <= maxPlainNote {
-		return noteView{Summary: twoLines(note)}
-	}
-	return noteView{note.Text, note.Remedy.Page()}
+	NoSources     bool // frames have lines, but no package has their source files
+	SourcesDenied bool // the visitor's token may not read source files
 }
 
 // A buildView says which version has crashed.
@@ -180,10 +153,7 @@ func hasPlainOffsets(c *api.Crash) bool {
 
 func newCrashView(stacks api.Stacks) *crashView {
 	c := render.NewCrash(stacks)
-	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: adviceTexts(c.UpstreamsToAdd()), Behind: stacks.Behind}
-	for _, text := range c.Notes {
-		v.Notes = append(v.Notes, newNoteView(stacks.Advisories.Of(text)))
-	}
+	v := &crashView{Headline: c.Headline, Reason: c.Reason, System: c.Machine, Build: stacks.Build, Upstreams: adviceTexts(c.UpstreamsToAdd())}
 	foreign := map[string]bool{} // a library of the system may have been pushed only for its unwind rules
 	for _, t := range stacks.Threads {
 		for _, f := range t.Frames {
@@ -191,8 +161,8 @@ func newCrashView(stacks api.Stacks) *crashView {
 		}
 	}
 	own := slices.DeleteFunc(c.Gaps, func(g render.Gap) bool { return g.Vendor || foreign[g.Name] })
-	v.Gaps = moduleGaps(own[:min(len(own), maxGaps)])
-	v.MoreGaps = len(own) - len(v.Gaps)
+	v.Missing = newMissingFiles(own, c.Notes, maxGaps)
+	v.Missing.Behind = stacks.Behind
 	var hasLines, hasSources bool
 	rows := 0
 	for _, t := range c.Threads {
@@ -203,13 +173,14 @@ func newCrashView(stacks api.Stacks) *crashView {
 		for i := range t.Calls {
 			t.Calls[i].Guess = twoLines(stacks.Advisories.Of(t.Calls[i].Guess))
 		}
-		v.Threads = append(v.Threads, newThreadView(t))
+		thread := newThreadView(t)
+		v.Threads = append(v.Threads, thread)
+		v.Marks.add(thread)
 		for _, call := range t.Calls {
-			v.Inlined, v.Scanned, v.Folded = v.Inlined || call.Inlined, v.Scanned || call.Scanned, v.Folded || len(call.Folded) > 0
-			v.Guess, v.Unread = v.Guess || call.Guess != "" && !call.Scanned || call.Other != "", v.Unread || call.Text != ""
 			hasLines, hasSources = hasLines || call.Line > 0, hasSources || call.Source != nil
 		}
 	}
+	v.Marks.Guess = v.Marks.Guess || v.Marks.Scanned && v.Where != "" // the headline may call a scanned frame a guess
 	v.NoSources = hasLines && !hasSources
 	return v
 }

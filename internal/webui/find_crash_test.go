@@ -2,6 +2,7 @@ package webui
 
 import (
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"html"
 	"mime/multipart"
@@ -60,10 +61,10 @@ func attribute(t *testing.T, w *httptest.ResponseRecorder, expression string) st
 
 func TestCrashPage(t *testing.T) {
 	f := crashAPI()
-	want := []string{"SIGSEGV", "Stack traces from crash.txt", "Which build crashed?", ": no symbols.</strong> It has no id.",
+	want := []string{"SIGSEGV", "crash.txt", "Which build crashed?",
 		`class="thread crashed" open>`, "inner", ">inlined<", "<b>app.h:9</b>", `<span data-line="8">int a;`, `<mark data-line="9">*p = 1;`,
 		"outer", ">folded<", "may also be twin", `C:\src\<b>app.c:20</b>`, "app<span>&#43;0x10", ">scanned<", "Copy stack trace",
-		`class="thread">`, "idle", `class="top">wait<`, "found by scanning", "Modules without symbols", "It has no id.", "!not fit", "!--sources"}
+		": no symbols.</strong> It has no id.", "found by scanning", `class="thread">`, "idle", `class="top">wait<`, "Modules without symbols", "!not fit", "!--sources"}
 	page := f.drop("crash.txt")
 	wantPage(t, page, 200, want...)
 	wantPage(t, f.visit("GET", attribute(t, page, `data-address="(.*?)"`)), 200, append(want, "!data-address")...)
@@ -93,8 +94,8 @@ func TestDoubtsOnPage(t *testing.T) {
 	}
 	f.answers["POST /api/v1/symbolicate"] = stacks
 	address := attribute(t, f.drop("crash.txt"), `data-address="(.*?)"`)
-	wantPage(t, f.visit("GET", address), 200, `name="file-of-0" value=""`, "The log lacks a base", ">guess<", "may also be other", "at a.c:3", "garbled",
-		">not understood<", "no rule led here", "Frames may be missing: the stack is smashed.", "could not be verified")
+	wantPage(t, f.visit("GET", address), 200, `name="file-of-0" value=""`, ">guess<", "may also be other", "at a.c:3", "garbled",
+		">not understood<", "no rule led here", "Frames may be missing: the stack is smashed.", "The log lacks a base", "could not be verified")
 	wantPage(t, f.visit("GET", address+"&file-of-0=libreal.so&file-of-9=x"), 200, `name="file-of-0" value="libreal.so"`)
 	if got := f.asked[len(f.asked)-1]; !strings.Contains(got, `"name":"libreal.so"`) {
 		t.Errorf("request after the choice of a file = %s, want its name", got)
@@ -128,8 +129,8 @@ func TestAcceptedLibraryWithoutID(t *testing.T) {
 	var v findView
 	var p Page
 	v.show(api.FileStacks{Stacks: &stacks, Find: &report}, fileLink{Crash: &crash}, buildChoice{}, &p)
-	if v.Crash.Choice != nil || len(v.Crash.Gaps) > 0 || v.Result.Mark != "good" {
-		t.Errorf("form %+v, gaps %+v, result %+v, want only a good result", v.Crash.Choice, v.Crash.Gaps, v.Result)
+	if v.Crash.Choice != nil || !v.Crash.Missing.IsEmpty() || v.Result.Mark != "good" {
+		t.Errorf("form %+v, gaps %+v, result %+v, want only a good result", v.Crash.Choice, v.Crash.Missing, v.Result)
 	}
 	if vendors := p.Tables[len(p.Tables)-1]; !strings.Contains(vendors.Caption, "third-party") || vendors.Rows[0][1].Text != "accepted gap" {
 		t.Errorf("last table = %+v, want the accepted gap", vendors)
@@ -178,14 +179,54 @@ func TestLinkOfLargeCrash(t *testing.T) {
 	}
 }
 
-// TestStackTraceDominates expects that only the explanation of missing symbols is expanded below a stack trace.
-func TestStackTraceDominates(t *testing.T) {
+// TestCrashSaysOnceWhatIsMissing has two modules in the stack that lack symbols, one that no stack reaches, and a system library.
+func TestCrashSaysOnceWhatIsMissing(t *testing.T) {
 	f := crashAPI()
-	wantPage(t, f.drop("crash.txt"), 200, `<details class="more" open>`)
-
 	found := f.answers["POST /api/v1/symbolicate/file"].(api.FileStacks)
-	found.Stacks.Modules = nil
-	wantPage(t, f.drop("crash.txt"), 200, `<details class="more">`, `!class="more" open`, `id="crashes"`)
+	report := func(name string) api.ModuleReport {
+		return api.ModuleReport{Module: name, Vendor: name == "libc.so.6", Keys: []api.RoleAnswer{keyOf(api.KeyDebug, name+"/1/"+name, api.AnswerNeverSeen)}}
+	}
+	drop := func(reached []string, others ...api.ModuleReport) *httptest.ResponseRecorder {
+		found.Stacks.Modules, found.Find = nil, &api.FileReport{Modules: others}
+		for _, name := range reached {
+			found.Stacks.Modules = append(found.Stacks.Modules, api.StackModule{Filename: name, MissingSymbols: true, Why: new(report(name))})
+			found.Find.Modules = append(found.Find.Modules, report(name))
+		}
+		f.answers["POST /api/v1/symbolicate/file"] = found
+		return f.drop("core")
+	}
+	page := drop([]string{"shop", "cart", "libc.so.6"})
+	wantPage(t, page, 200, `id="stacks"`, "Copy stack trace", "shop, cart: no symbols.", `<details id="all-modules">`)
+	if n := strings.Count(page.Body.String(), "Push the files"); n != 1 {
+		t.Errorf("the page has the advice %d times, want 1", n)
+	}
+	wantPage(t, drop([]string{"shop"}, report("plugin")), 200, "shop: no symbols.", `also missing for <a href="#modules">plugin<`)
+	wantPage(t, drop([]string{"libc.so.6"}, api.ModuleReport{Module: "shop", Complete: true}), 200, `!id="missing"`, "!message good", "!Symbols are missing")
+}
+
+// TestCutLinkSaysSo expects the note on the page, and in the export that outlives it.
+func TestCutLinkSaysSo(t *testing.T) {
+	f := crashAPI()
+	var crash api.Crash
+	for range maxLinkFrames + 8 {
+		crash.Threads = append(crash.Threads, api.CrashThread{Frames: []api.CrashFrame{{Module: -1}}})
+	}
+	f.answers["POST /api/v1/symbolicate"] = api.Stacks{Certain: true}
+	page := f.visit("GET", findPath+"?file="+linkOf("core", api.FileStacks{Crash: &crash}).encode())
+	const note = "room for only 2,048 of the 2,056 threads"
+	wantPage(t, page, 200, note, "!Full results")
+	exported, _ := base64.StdEncoding.DecodeString(attribute(t, page, `data:application/json;base64,(.*?)"`))
+	if !strings.Contains(string(exported), note) || strings.Contains(string(exported), `"certain":true`) {
+		t.Errorf("export = %s, want the note and no certainty", exported)
+	}
+}
+
+func TestGroupsExplainTheirMarks(t *testing.T) {
+	f := crashAPI()
+	groups := exportCrashes()
+	groups.Groups[0].Guessed = groups.Groups[0].Count
+	f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{Groups: &groups}
+	wantPage(t, f.drop("crashes.zip"), 200, `id="groups"`, ">guess<", "could not be verified")
 }
 
 func TestRejectedPasteIsKept(t *testing.T) {

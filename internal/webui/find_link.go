@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -16,6 +17,7 @@ import (
 	"symkeep/internal/catalog"
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/render"
 	"symkeep/internal/render/remedy"
 )
 
@@ -29,6 +31,7 @@ type fileLink struct {
 
 	Crash     *api.Crash // without registers and memory; nil if the file has no stacks
 	CutStacks bool       // some threads or frames do not fit into the address
+	Threads   int        // in the file, if CutStacks is set; 0 if the link does not say
 	NoStacks  string     // as in api.FileStacks
 
 	Had map[api.Hex]moduleFiles // see filesByBase
@@ -53,6 +56,9 @@ func linkOf(name string, found api.FileStacks) fileLink {
 	if found.Find != nil {
 		report, l.Subject = *found.Find, dumps.Of(*found.Find)
 	}
+	if found.Crash != nil {
+		l.Threads = len(found.Crash.Threads)
+	}
 	l.Crash, l.CutStacks = firstFrames(found.Crash, maxLinkFrames)
 	if len(l.encode()) > maxLink && report.Modules != nil {
 		own := slices.DeleteFunc(slices.Clone(report.Modules), func(m api.ModuleReport) bool { return m.System || m.Vendor })
@@ -73,6 +79,19 @@ func linkOf(name string, found api.FileStacks) fileLink {
 		l.Subject.Queries = l.Subject.Queries[:n]
 	}
 	return l
+}
+
+// noteCut records in the stacks of a link that threads or frames did not fit into it, so that exports say so too.
+func (l fileLink) noteCut(stacks *api.Stacks) {
+	if !l.CutStacks {
+		return
+	}
+	text := "some threads or frames do not fit in this link"
+	if kept := len(l.Crash.Threads); l.Threads > kept {
+		text = "this link has room for only " + render.Number(kept) + " of the " + render.Count(l.Threads, "thread")
+	}
+	stacks.Notes = append(stacks.Notes, stacks.Advisories.Add(text, remedy.Say("to see them all, drop the file again")))
+	stacks.Certain = false
 }
 
 func (l *fileLink) cut(report api.FileReport, to []api.ModuleReport) {
@@ -186,7 +205,7 @@ func (l fileLink) encode() string {
 		}
 	}
 	if l.CutStacks {
-		line("C", "")
+		line("C", strconv.Itoa(l.Threads))
 	}
 	if l.NoStacks != "" {
 		line("e", l.NoStacks)
@@ -250,6 +269,7 @@ func (l *fileLink) add(kind, text string) bool {
 		return err == nil
 	case "C":
 		l.CutStacks = true
+		l.Threads, _ = strconv.Atoi(text) // older links have no number
 		return true
 	case "e":
 		l.NoStacks = text

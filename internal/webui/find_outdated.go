@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"slices"
 
 	"symkeep/internal/api"
@@ -68,17 +69,20 @@ func (l fileLink) improvedModules(now api.Stacks) (names []string) {
 	return names
 }
 
-// withoutGuesses returns a copy of a crash whose threads end before their first guessed caller.
-func withoutGuesses(c api.Crash) api.Crash {
+const guessOutdated = "found before the missing files were pushed"
+
+// withGuessesMarked returns a copy of a crash in which every frame from a thread's first guessed caller on is a guess.
+func withGuessesMarked(c api.Crash) api.Crash {
 	c.Threads = slices.Clone(c.Threads)
 	for i, t := range c.Threads {
-		if len(t.Frames) == 0 {
-			continue
+		frames := slices.Clone(t.Frames)
+		isDoubtful := false
+		for n := 1; n < len(frames); n++ {
+			if isDoubtful = isDoubtful || isGuess(frames[n]); isDoubtful {
+				frames[n].Guess = cmp.Or(frames[n].Guess, guessOutdated)
+			}
 		}
-		if guess := slices.IndexFunc(t.Frames[1:], isGuess); guess >= 0 {
-			c.Threads[i].Frames = t.Frames[:1+guess]
-			c.Threads[i].Incomplete = "the callers were guessed before the symbols were available, so drop the dump again"
-		}
+		c.Threads[i].Frames = frames
 	}
 	return c
 }

@@ -33,14 +33,18 @@ func TestLinkAfterSymbolsArrive(t *testing.T) {
 				return api.Stacks{Modules: []api.StackModule{m}}
 			}
 			crash := api.Crash{Unwound: true, Modules: []api.CrashModule{{Name: "shop", Base: 0x7f0000000000}},
-				Threads: []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 0x10}, {Offset: 0xbad, Guess: tt.guess}}}}}
+				Threads: []api.CrashThread{{Frames: []api.CrashFrame{{Offset: 0x10}, {Offset: 0xbad, Guess: tt.guess}, {Offset: 0xca11}}}}}
 			f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
 			f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{Stacks: new(stacks(tt.then)), Crash: &crash}
 			f.answers["POST /api/v1/symbolicate"] = stacks(tt.now)
 			page := f.visit("GET", attribute(t, f.drop("core"), `data-address="(.*?)"`)).Body.String()
-			asksAgain, namesGuess := strings.Contains(page, "Drop the dump again"), strings.Contains(f.asked[len(f.asked)-1], "0xbad")
-			if asksAgain != tt.outdated || namesGuess == tt.outdated {
-				t.Errorf("asks for the dump: %t, names the second frame: %t, want %t and %t", asksAgain, namesGuess, tt.outdated, !tt.outdated)
+			sent := f.asked[len(f.asked)-1]
+			if !strings.Contains(sent, "0xbad") || !strings.Contains(sent, "0xca11") {
+				t.Errorf("the page looks up %s, want all frames of the link", sent)
+			}
+			saysSo, marksCaller := strings.Contains(page, `id="outdated"`), strings.Contains(sent, guessOutdated)
+			if saysSo != tt.outdated || marksCaller != tt.outdated {
+				t.Errorf("says that the link is older: %t, marks the caller of the guess: %t, want %t", saysSo, marksCaller, tt.outdated)
 			}
 		})
 	}

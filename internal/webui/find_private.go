@@ -9,7 +9,7 @@ import (
 	"symkeep/internal/crash/cause"
 )
 
-const noteNoMessage = "the crash message is left out of this link because it may contain private data: upload the file again to see it"
+const noteNoMessage = "the crash message is left out of this link, because it may contain private data"
 
 // withoutMessages returns a copy of a crash without its exception or assertion messages. The copy becomes part of a URL, which
 // browsers and proxies record, and messages may contain private data. If original is nil, so is the result.

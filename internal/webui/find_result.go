@@ -43,7 +43,7 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		r.Mark = "warn"
 		r.Next = "Add these vendors' symbol servers to your debugger."
 	case len(lacking) == 0 && len(dump.LackingVendors()) > 0:
-		r.Mark = "good"
+		r.Mark, r.What = "good", dump.CompleteSentence() // a table lists the system modules
 	case len(lacking) == 0:
 		r.Mark = "good"
 		r.Next = "If your debugger does not show them, check its settings."
@@ -57,7 +57,11 @@ func moduleResult(rep api.FileReport) (*findResult, []*Table) {
 		}
 	}
 	r.Upstreams = append(r.Upstreams, adviceTexts(render.UpstreamsToAdd(dump.Vendor))...)
-	return r, moduleTables("Modules", slices.Concat(lacking, complete), vendor)
+	tables := moduleTables("Your modules", slices.Concat(lacking, complete), vendor)
+	if len(lacking) > 0 {
+		r.omitFrom(tables[0])
+	}
+	return r, tables
 }
 
 // moduleTables returns one table for the visitor's own modules and one for those of vendors, but no empty table.
@@ -72,7 +76,8 @@ func moduleTables(caption string, own, vendor []lookup) (tables []*Table) {
 		}
 		for _, l := range vendor {
 			state := l.state()
-			if state.Text = l.VendorState(); state.Mark == "bad" {
+			state.Text, state.Data = l.VendorState(), ""
+			if state.Mark != "good" {
 				state.Mark = "quiet"
 			}
 			t.Rows = append(t.Rows, []Cell{l.module(), state})
@@ -107,13 +112,20 @@ func keysResult(rep api.FileReport) (*findResult, []*Table) {
 		}
 	}
 	r.describeFile(rep)
-	return r, []*Table{lookupTable("keys", "Symbol files", "Key", slices.Concat(lacking, served))}
+	t := lookupTable("keys", "Symbol files", "Key", slices.Concat(lacking, served))
+	if len(lacking) > 0 {
+		r.omitFrom(t)
+	}
+	return r, []*Table{t}
 }
 
 // lackingHeadline is the first sentence about a key that is not fully served.
 func lackingHeadline(a *api.FindResponse) string {
 	if a.Answer == api.AnswerPartial {
 		return "The symbols for " + nameOf(a.Query) + " are incomplete."
+	}
+	if (render.Lookup{Key: a}).MayBeOutOfScope() {
+		return "This token cannot find " + nameOf(a.Query) + "."
 	}
 	return "This server does not have " + nameOf(a.Query) + "."
 }
@@ -187,7 +199,8 @@ func (r *findResult) note(a *api.FindResponse) {
 // noteEmbedded replaces a good result if debuggers without a token cannot download a served file.
 func (r *findResult) noteEmbedded(name string, a *api.FindResponse) {
 	if a.EmbedsSource && r.Mark == "good" {
-		r.Mark, r.Next = "warn", "A file of "+name+" "+api.EmbedsSourceText+". The Connect page has the settings with a token."
+		r.Embedded = "A file of " + name + " " + api.EmbedsSourceText + ". Start the debugger with `symkeep debug`, which sends your token."
+		r.Mark, r.Next = "warn", r.Embedded
 	}
 }
 
@@ -207,8 +220,10 @@ func nameOf(query string) string {
 	return name
 }
 
+const reasonColumn, adviceColumn = "Why", "What to do"
+
 func lookupTable(id, caption, what string, rows []lookup) *Table {
-	t := &Table{ID: id, Caption: caption, Columns: []string{what, "State", "Why", "What to do", "Package"}}
+	t := &Table{ID: id, Caption: caption, Columns: []string{what, "State", reasonColumn, adviceColumn, "Package"}}
 	for _, l := range rows {
 		var in Cell
 		if l.Key != nil && !l.Key.IsUnknownBuild() { // people would take the package of another build for the version that they debug
@@ -230,7 +245,7 @@ func (l lookup) module() Cell {
 
 // state returns a cell with one word for the answer.
 func (l lookup) state() Cell {
-	c := Cell{Text: l.State(), Mark: "bad"}
+	c := Cell{Text: l.PlainState(), Data: l.State(), Mark: "bad"}
 	switch a := l.Key; {
 	case a != nil && a.IsServed():
 		c.Mark = "good"
@@ -261,28 +276,27 @@ func packageLink(id catalog.PackageID, product, version string) Cell {
 	return Cell{Text: strings.TrimSpace(product + " " + version), Data: string(id), Link: packagePath(id)}
 }
 
-// common returns the most frequent text of lookups, without empty ones. others reports whether some have
-// another text.
-func common(of []lookup, text func(lookup) string) (most string, others bool) {
-	counts := map[string]int{}
-	for _, l := range of {
-		counts[text(l)]++
+// common returns the text that all lookups share, or "" if they differ.
+func common(of []lookup, text func(lookup) string) string {
+	first := text(of[0])
+	if slices.ContainsFunc(of, func(l lookup) bool { return text(l) != first }) {
+		return ""
 	}
-	highest := 0
-	for t, n := range counts {
-		if t != "" && (n > highest || n == highest && t < most) {
-			most, highest = t, n
-		}
-	}
-	return most, len(counts) > 1
+	return first
 }
 
-// explain sets the most frequent reason and advice.
+// explain sets the reason and the advice, if they apply to all files. Otherwise the table has them.
 func (r *findResult) explain(lacking []lookup) {
-	var others bool
-	r.Why, _ = common(lacking, lookup.reason)
-	if r.Next, others = common(lacking, lookup.advice); others {
-		r.Next = strings.TrimSpace(r.Next + " The table below shows the reason and what to do for each file.")
+	r.Why, r.Next = common(lacking, lookup.reason), common(lacking, lookup.advice)
+}
+
+// omitFrom hides the columns of a table that would repeat the result.
+func (r *findResult) omitFrom(t *Table) {
+	if r.Why != "" {
+		t.ExportOnly = append(t.ExportOnly, reasonColumn)
+	}
+	if r.Next != "" {
+		t.ExportOnly = append(t.ExportOnly, adviceColumn)
 	}
 }
 

@@ -3,12 +3,12 @@ package webui
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"symkeep/internal/api"
 	"symkeep/internal/crash/dumps"
-	"symkeep/internal/render"
 )
 
 // keyOf returns an answer for a module.
@@ -98,7 +98,7 @@ func TestModuleResult(t *testing.T) {
 		got = append(got, row[0].Text+": "+row[1].Text+": "+row[2].Text+" "+row[3].Text)
 	}
 	want := []string{
-		"b: near miss: Another build was pushed, but not this one. Push the files from the build that you are debugging.",
+		"b: missing: Another build was pushed, but not this one. Push the files from the build that you are debugging.",
 		"c: failed: It failed. Do this.", "d: unknown: It has no build id. ", "a: served:  ",
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -113,11 +113,16 @@ func TestModuleResult(t *testing.T) {
 	}
 }
 
-func TestCommon(t *testing.T) {
-	of := lookups([]render.Lookup{{}, {}, {Problem: "b"}, {Problem: "a"}})
-	for range 50 { // the order of a map differs each time
-		if most, others := common(of, func(l lookup) string { return l.Problem }); most != "a" || !others {
-			t.Fatalf("common = %q, %t, want a and others", most, others)
+// TestResultSaysItOnce expects a reason and its advice either in the result or in the table.
+func TestResultSaysItOnce(t *testing.T) {
+	lacking := func(name string, a api.Answer) api.ModuleReport {
+		return api.ModuleReport{Module: name, Keys: []api.RoleAnswer{keyOf(api.KeyDebug, name+"/1/"+name, a)}}
+	}
+	for second, isShared := range map[api.Answer]bool{api.AnswerNeverSeen: true, api.AnswerFailed: false} {
+		r, tables := moduleResult(api.FileReport{Modules: []api.ModuleReport{lacking("a", api.AnswerNeverSeen), lacking("b", second)}})
+		inTable := slices.ContainsFunc(tables[0].Shown(), func(c column) bool { return c.Title == adviceColumn })
+		if inResult := r.Next != ""; inResult != isShared || inTable == isShared {
+			t.Errorf("second module %s: advice in the result: %t, in the table: %t", second, inResult, inTable)
 		}
 	}
 }

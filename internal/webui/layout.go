@@ -98,7 +98,6 @@ var templateFuncs = template.FuncMap{
 	"asset":    assetPath,
 	"prose":    prose,
 	"term":     term,
-	"advised":  pageTexts,
 	"names":    render.FirstNames,
 	"build":    newBuildView,
 	"releases": render.PinnedReleases,

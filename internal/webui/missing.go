@@ -18,6 +18,8 @@ type missingView struct {
 	More   int    // symbols that are not in the tables
 	All    string // address of the page with all symbols; empty if there is none
 
+	Own int // listed symbols of products that are pushed to this cluster
+
 	Nameless   bool // a debugger has sent only the id of a module
 	OtherNames bool // a named module belongs to no product
 	Unknown    bool // an error has prevented the list
@@ -45,6 +47,11 @@ func (u *UI) missing(r request) (*Page, error) {
 		return form, err
 	}
 	v := missingView{MissingSymbols: m, Filter: r.URL.Query(), Chart: missesChart(m.Days), More: m.Total - len(m.Missing)}
+	for _, s := range m.Missing {
+		if s.Own {
+			v.Own++
+		}
+	}
 	v.Nameless = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module == "" && isForeignMiss(s) })
 	v.OtherNames = slices.ContainsFunc(m.Missing, func(s api.MissingSymbol) bool { return s.Module != "" && isForeignMiss(s) })
 	if v.More > 0 && q.Limit == 0 {
@@ -53,9 +60,6 @@ func (u *UI) missing(r request) (*Page, error) {
 	tables := missingTables(r, m)
 	if others := tables[1]; v.More > 0 { // they come last
 		others.Empty, others.HasExportRows = "None are on this page.", true
-	}
-	if v.Nameless {
-		tables[0].Empty = "None of the missing files are known to be yours, but the unknown modules below might be."
 	}
 	return &Page{Title: "Missing symbols", Template: "missing", Content: v, Tables: tables}, nil
 }
@@ -76,16 +80,17 @@ func missesChart(days []api.MissesOfDay) Chart {
 func missingTables(r request, list api.MissingSymbols) []*Table {
 	all := list.Missing
 	own := &Table{ID: "own", Caption: "Your products", Empty: "No files are missing for your products.",
-		Columns: []string{"Module", "Requests", "Last", "Why", "Package"}}
+		Columns: []string{"Module", "Requests", "Last", "Why", "Package", "Action"}}
 	others := &Table{ID: "others", Caption: "Other modules", Empty: "No other files are missing.",
-		Columns: []string{"Module", "Requests", "Last"}}
-	if slices.ContainsFunc(all, func(m api.MissingSymbol) bool { return len(m.Upstreams) > 0 || m.Refusal != "" }) {
-		others.Columns = append(others.Columns, "Why")
+		Columns: own.Columns, ExportOnly: []string{"Why", "Package"}}
+	if slices.ContainsFunc(all, func(m api.MissingSymbol) bool { return !m.Own && (len(m.Upstreams) > 0 || m.Refusal != "") }) {
+		others.show("Why")
 	}
 	if r.exporting() {
 		own.Columns = []string{"Module", "File", "Id", "Requests", "First", "Last", "Why", "What to do", "Package"}
 		others.Columns = own.Columns
 	}
+	advised := map[string]bool{}
 	for _, m := range all {
 		l := missingLookup(m)
 		t := others
@@ -94,8 +99,7 @@ func missingTables(r request, list api.MissingSymbols) []*Table {
 		}
 		row := []Cell{l.module(), text(missingFile[m.Role]), text(m.ID), number(m.Count), stamp(m.First), stamp(m.Last), text(l.reason()), text(l.advice()), l.packageCell()}
 		if !r.exporting() {
-			row = missingRow(m, l)[:len(t.Columns)]
-			row[0] = withIgnoreState(r, row[0], m, list.Ignored)
+			row = append(missingRow(m, l, advised), ignoreCell(r, m, list.Ignored))
 		}
 		t.Rows = append(t.Rows, row)
 	}
@@ -107,14 +111,20 @@ func missingLookup(m api.MissingSymbol) lookup {
 	return lookup{render.Lookup{Name: cmp.Or(m.Module, namelessModule), Role: m.Role, Key: answer}}
 }
 
-// missingRow returns a row for the page, which has fewer columns than an export.
-func missingRow(m api.MissingSymbol, l lookup) []Cell {
+// missingRow returns a row for the page, which has fewer columns than an export. It omits the advice that an earlier row has.
+func missingRow(m api.MissingSymbol, l lookup, advised map[string]bool) []Cell {
 	module, last, why := l.module(), stamp(m.Last), text(l.reason())
 	module.Note = missingFile[m.Role] + " " + m.ID
+	if m.Role == api.KeyImage { // exports keep their word for it
+		module.Note = "binary " + m.ID
+	}
 	if first := relative(time.Since(m.First)); first != relative(time.Since(m.Last)) {
 		last.Note = "first " + first
 	}
-	why.Note, why.Prose = l.advice(), true
+	why.Prose = true
+	if advice := l.advice(); !advised[advice] {
+		why.Note, advised[advice] = advice, true
+	}
 	return []Cell{module, number(m.Count), last, why, l.packageCell()}
 }
 

@@ -60,8 +60,7 @@ func TestMissingPage(t *testing.T) {
 		},
 		Total: 3, Days: []api.MissesOfDay{{Day: "2026-12-22", Count: 7}, {Day: "2026-12-23", Count: 1228}}, Ignored: []string{"driver*.pdb"}, Silent: []string{"n2"},
 	}
-	answers := map[string]any{"/api/v1/whoami": api.Identity{Role: catalog.RoleOperator}, "/api/v1/missing": answer, "/api/v1/missing/ignore": api.IgnoredModules{},
-		"/api/v1/cluster/revisions": api.Revisions{}}
+	answers := map[string]any{"/api/v1/whoami": api.Identity{Role: catalog.RoleOperator}, "/api/v1/missing": answer, "/api/v1/missing/ignore": api.IgnoredModules{}}
 	u, last := answering(t, answers)
 	status, page := load(u, "GET", "/ui/missing?name=a%3C&since=2026-12-01", nil)
 	if status != 200 || *last != "name=a%3C&since=2026-12-01" {
@@ -89,7 +88,7 @@ func TestMissingPage(t *testing.T) {
 	}
 
 	answers["/api/v1/missing"] = api.MissingSymbols{Missing: []api.MissingSymbol{{Role: api.KeyDebug, ID: "ab12"}}}
-	const hint = "send only the build ID"
+	const hint = "so the module is unknown"
 	if _, nameless := load(u, "GET", "/ui/missing", nil); !strings.Contains(nameless, hint) || strings.Contains(page, hint) {
 		t.Errorf("want %q only for a module without a name:\n%s", hint, nameless)
 	}
@@ -98,4 +97,40 @@ func TestMissingPage(t *testing.T) {
 	if _, page := load(u, "GET", "/ui/missing", nil); !strings.Contains(page, "Nothing is missing.") || strings.Contains(page, "/ui/missing/ignore") {
 		t.Errorf("page for a reader if nothing is missing:\n%s", page)
 	}
+}
+
+// TestIgnoreRow expects that a row of an own product hides only its build, and that the notice says what is hidden.
+func TestIgnoreRow(t *testing.T) {
+	own := api.MissingSymbol{Module: "app.pdb", ID: "3249D99D0C4049318610F4E4FB0B69361", Own: true}
+	foreign := api.MissingSymbol{Module: "driver.pdb", ID: "1111111111111111111111111111111A1"}
+	f := newFakeAPI(catalog.RoleOperator, catalog.StateGood)
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RoleOperator}
+	f.answers["GET /api/v1/missing"], f.answers["POST /api/v1/missing/ignore"] = api.MissingSymbols{Missing: []api.MissingSymbol{own, foreign}}, api.IgnoredModules{}
+	wantPage(t, f.visit("GET", missingPath), 200, `name="add" value="`+own.ID, ">Ignore<", `name="add" value="driver.pdb"`, ">Ignore all builds<", `!name="revision"`)
+	for pattern, want := range map[string]string{own.ID: "Other builds are still listed", "driver.pdb": "including future ones"} {
+		wantPage(t, f.submit(missingPath+"/ignore", "row=true&add="+pattern), 200, want)
+	}
+}
+
+func TestMissingGivesAdviceOnce(t *testing.T) {
+	build := func(id string) api.MissingSymbol {
+		return api.MissingSymbol{Module: "app.pdb", ID: id, Own: true, Answer: api.AnswerNeverSeen}
+	}
+	f := wellAPI()
+	f.answers["GET /api/v1/missing"] = api.MissingSymbols{Total: 2, Missing: []api.MissingSymbol{build("A1"), build("B1")}}
+	page := f.visit("GET", missingPath)
+	wantPage(t, page, 200, "could not download 2 files of your products", "<form")
+	if n := strings.Count(page.Body.String(), "Push the files"); n != 1 {
+		t.Errorf("the page has the advice %d times, want 1", n)
+	}
+}
+
+func TestReaderWithoutSources(t *testing.T) {
+	f := wellAPI()
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RoleReader, NoSources: true}
+	wantPage(t, f.visit("GET", missingPath), 200, `href="/ui/missing"`, "<h1>Missing symbols")
+	wantPage(t, f.visit("GET", connectPath), 200, "Test now")
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RoleReader, Products: []string{"app"}}
+	wantPage(t, f.visit("GET", missingPath), 403)
+	wantPage(t, f.visit("GET", connectPath), 200, "!Test now")
 }

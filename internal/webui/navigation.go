@@ -62,6 +62,9 @@ var filteredPages = []string{releasesPath, packagesPath, uploadPath, "/ui/module
 
 // mayOpen reports whether the limit of a visitor allows a page.
 func mayOpen(who api.Identity, page string) bool {
+	if page == missingPath {
+		return readsAllProducts(who)
+	}
 	return !who.Limited() || slices.ContainsFunc(filteredPages, func(p string) bool { return strings.HasPrefix(page+"/", p+"/") })
 }
 

@@ -79,7 +79,7 @@ func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.S
 		"GET /ui/retention":         u.retention,
 		"GET /ui/usage":             u.usage,
 		"GET /ui/upload":            u.upload,
-		"GET /ui/missing":           u.withRevisions(u.missing),
+		"GET /ui/missing":           u.missing,
 	} {
 		u.mux.HandleFunc(pattern, u.page(f))
 	}
@@ -116,7 +116,7 @@ func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.S
 		"POST /ui/settings/upstream/restore": u.restoreUpstream,
 		"POST /ui/settings/address":          basedOnRevision(u.setAddress),
 		"POST /ui/settings/upstream":         basedOnRevision(u.addUpstream),
-		"POST /ui/missing/ignore":            basedOnRevision(u.ignoreModules),
+		"POST /ui/missing/ignore":            u.ignoreModules,
 	} {
 		u.mux.HandleFunc(pattern, u.action(f))
 	}

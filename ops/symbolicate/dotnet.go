@@ -24,12 +24,13 @@ func writeTrace(w io.Writer, trace *api.Trace, stacks *api.Stacks) error {
 	if _, err := fmt.Fprintln(w, render.Clean(strings.TrimSuffix(text.String(), "\n"))); err != nil {
 		return err
 	}
-	gaps := render.NewCrash(*stacks).Gaps
+	crash := render.NewCrash(*stacks)
+	gaps := crash.Gaps
 	if own := slices.DeleteFunc(slices.Clone(gaps), func(g render.Gap) bool { return g.Vendor }); len(own) > 0 || isComplete(stacks.Modules) {
 		gaps = own
 	}
 	// The text keeps its own form, so it shows neither threads nor a signature.
-	notes := slices.DeleteFunc(slices.Clone(stacks.Notes), func(note string) bool { return note == api.NoteSeveralCrashes })
+	notes := slices.DeleteFunc(crash.Notes, func(note api.Advisory) bool { return note.Line() == api.NoteSeveralCrashes })
 	return writeCrash(w, render.Crash{Notes: notes, Gaps: gaps}, layout{})
 }
 

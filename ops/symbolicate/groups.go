@@ -30,7 +30,7 @@ func writeGroups(w io.Writer, all api.CrashGroups, everyFile bool, l layout) (er
 		rows = append(rows, []string{strconv.Itoa(i + 1), render.Number(g.Count), inTable, render.Counts(g.Versions)})
 	}
 	if len(all.Groups) > 0 {
-		rest := render.NewCrash(api.Stacks{Modules: all.Lacking, Notes: all.Notes})
+		rest := render.NewCrash(api.Stacks{Modules: all.Lacking, Notes: all.Notes, Advisories: all.Advisories})
 		err = cmp.Or(err, writeCrash(w, rest, l), render.WriteNext(w, rest.UpstreamsToAdd()))
 		writeLine(w, "")
 		err = cmp.Or(err, render.Table(w, rows, "VERSIONS"))

@@ -50,7 +50,7 @@ func writeCrash(w io.Writer, c render.Crash, l layout) error {
 		if i == 0 {
 			writeLine(out, "")
 		}
-		writeLine(out, "note: "+note)
+		writeLine(out, "note: "+note.Line())
 	}
 	if err := buffer.Flush(); err != nil {
 		return err

@@ -1,26 +1,12 @@
 "use strict";
 
-// This script shows at most one panel of the Connect page. The URL fragment selects the panel, so links to a panel or to
-// anything inside it keep working, and so does the Back button. Without JavaScript, all panels are visible.
-
-const tabs = Array.from(document.querySelectorAll(".panel-tabs a"));
-const panelOf = (hash) => document.getElementById(hash.slice(1))?.closest(".panel");
-
-function showPanel(selected) {
-  for (const tab of tabs) {
-    const panel = panelOf(tab.hash);
-    panel.hidden = panel !== selected;
-    tab.ariaCurrent = panel === selected ? "true" : null;
-  }
-}
+// This script opens the collapsed section that the URL's fragment points to. Not all browsers do that, and none opens the section itself.
 
 function followFragment() {
-  const panel = panelOf(location.hash);
-  if (!panel) return;
-  showPanel(panel);
-  document.getElementById(location.hash.slice(1))?.scrollIntoView();
+  const target = document.getElementById(location.hash.slice(1));
+  target?.closest("details")?.setAttribute("open", "");
+  target?.scrollIntoView();
 }
 
-showPanel(null);
 followFragment();
 addEventListener("hashchange", followFragment);

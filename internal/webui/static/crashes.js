@@ -6,7 +6,7 @@
 let busy = false;
 
 // The address of a result lacks crash messages and groups, so this page keeps its results for Back and Forward. Each history entry
-// has the key of its result. It also has a copy of a result that its address cannot bring back, for a return from another page.
+// has the key of its result. It also has a copy of a result that its address cannot bring back, for a reload or a return from another page.
 const results = new Map();
 const visitor = document.querySelector(".who span")?.textContent;
 let shown;
@@ -14,7 +14,8 @@ let shown;
 function rememberResult() {
   const content = document.querySelector("main");
   const isPosted = content.querySelector("[data-address], #groups");
-  shown = {key: Math.random(), visitor, title: document.title, copy: isPosted ? content.outerHTML : ""};
+  const hasGroups = Boolean(content.querySelector("#groups"));
+  shown = {key: Math.random(), visitor, hasGroups, title: document.title, copy: isPosted ? content.outerHTML : ""};
   results.set(shown.key, content);
 }
 
@@ -45,8 +46,13 @@ function returnTo(entry) {
   return true;
 }
 
-const isReturn = performance.getEntriesByType("navigation")[0]?.type === "back_forward"; // a reload asks the server again
-if (!isReturn || !returnTo(history.state)) {
+// A reload asks the server again, unless the address has nothing to ask for.
+const navigationType = performance.getEntriesByType("navigation")[0]?.type;
+const previous = history.state;
+const reloadsGroups = navigationType === "reload" && previous?.hasGroups;
+const isReturn = navigationType === "back_forward" || reloadsGroups;
+if (!isReturn || !returnTo(previous)) {
+  if (isReturn && previous?.hasGroups) showFailure(new Refusal("The browser could not keep the crash groups.\nDrop the files again."));
   rememberResult();
   setEntry("replaceState");
 }

@@ -93,6 +93,7 @@ type job struct {
 	crash     *api.Crash
 	modules   []module // as in the crash
 	isDump    bool
+	isScoped  bool // the token can read only some products
 	openUntil time.Time
 	packages  func() ([]catalog.PackageID, error) // that the product and version of the crash select
 	behind    string                              // why packages may be outdated; the first call of packages sets it
@@ -115,6 +116,7 @@ func (s *Service) Stacks(ctx context.Context, crash *api.Crash) (api.Stacks, err
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
 	j := &job{Service: s, crash: crash, openUntil: time.Now().Add(openTime), framesLeft: api.MaxCrashFrames, bytesLeft: maxAnswer}
+	j.isScoped = len(access.ScopeOf(ctx).Products) > 0
 	j.isDump = slices.ContainsFunc(crash.Threads, hasRegisters)
 	j.packages = sync.OnceValues(func() ([]catalog.PackageID, error) {
 		j.behind = s.Behind(ctx)

@@ -3,7 +3,6 @@ package stacks
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 	"symkeep/internal/crash/addrmap"
 	"symkeep/internal/crash/signature"
 	"symkeep/internal/crash/unwind"
-	"symkeep/internal/render"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/symfile"
 	"symkeep/internal/symfile/calls"
@@ -78,30 +76,21 @@ func doubtsApplication(out *api.Stacks) bool {
 	return false
 }
 
-// adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them. If the application's own
-// modules lack rules too, the note names them first, because they are the more likely cause of its guessed frames.
+// adviseOnRules returns a note on how to get the rules of the libraries of the system, if a frame lacks them. The application's own
+// modules have their advice in the list of modules.
 func (j *job) adviseOnRules(scope catalog.Scope) api.Advisory {
 	const maxNames = 4
-	var own, names []string
+	var names []string
 	for _, m := range j.modules {
-		switch {
-		case !m.lacksRules || m.System:
-		case !m.Vendor && len(m.Rules) == 0:
-			own = append(own, m.Name)
-		case m.Vendor && len(m.Keys) > 0 && len(names) < maxNames:
+		if m.lacksRules && !m.System && m.Vendor && len(m.Keys) > 0 && len(names) < maxNames {
 			names = append(names, m.Name)
 		}
 	}
 	if names == nil {
 		return api.Advisory{}
 	}
-	missing := "some callers were guessed because unwind info is missing for " + strings.Join(names, ", ")
-	var first remedy.Remedy
-	if own != nil {
-		missing = fmt.Sprintf("some callers were guessed because unwind info is missing for %s, and for %s", render.FirstNames(own), strings.Join(names, ", "))
-		first = remedy.Say("push the build of %s first. If guesses remain, get the files of %s", render.FirstNames(own), strings.Join(names, ", "))
-	}
-	return api.Advisory{Text: missing, Remedy: remedy.Join(": ", first, adviceOnSystemFiles(j.crash.System.OS, scope))}
+	missing := "unwind info is missing for " + strings.Join(names, ", ") + ", so some callers were guessed"
+	return api.Advisory{Text: missing, Remedy: adviceOnSystemFiles(j.crash.System.OS, scope)}
 }
 
 // adviceOnSystemFiles says how to get the unwind info of an operating system's libraries.

@@ -163,9 +163,9 @@ func (j *job) versions(own []*module) (fit []catalog.Package, note string, _ err
 	case len(own) == 0:
 		return nil, "", nil
 	case first < 0:
-		return nil, notPushed(own[0]), nil
+		return nil, j.notPushed(own[0]), nil
 	case first > 0:
-		note = fmt.Sprintf("the version was taken from %s; %s", own[first].Name, notPushed(own[0]))
+		note = fmt.Sprintf("the version was taken from %s; %s", own[first].Name, j.notPushed(own[0]))
 	}
 	fit, more := own[first].owners, own[first].moreOwners
 	for _, m := range own[first+1:] {
@@ -188,13 +188,18 @@ func (j *job) versions(own []*module) (fit []catalog.Package, note string, _ err
 	for _, m := range own {
 		var err error
 		if fit, err = j.withoutOtherBuilds(fit, m); err != nil || len(fit) == 0 {
-			return nil, notPushed(m), err
+			return nil, j.notPushed(m), err
 		}
 	}
 	return fit, note, nil
 }
 
-func notPushed(m *module) string { return "no package contains this build of " + m.Name }
+func (j *job) notPushed(m *module) string {
+	if j.isScoped {
+		return "no package that this token can read contains this build of " + m.Name
+	}
+	return "no package contains this build of " + m.Name
+}
 
 // withoutOtherBuilds removes the packages that have another build of a module that nobody has pushed.
 func (j *job) withoutOtherBuilds(packages []catalog.Package, m *module) ([]catalog.Package, error) {

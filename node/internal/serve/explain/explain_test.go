@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/access"
 	"symkeep/internal/catalog"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render"
@@ -163,20 +164,20 @@ func TestFindNear(t *testing.T) {
 		near     symid.Key
 		next     string
 	}{
-		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "come from different linker runs"},
-		{pdbKey("renamed.pdb", 2), api.OtherName, pdbKey("app.pdb", 2), "was renamed"},
-		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "a different build"},
+		{pdbKey("app.pdb", 1), api.OtherAge, pdbKey("app.pdb", 2), "generated together with this binary"},
+		{pdbKey("renamed.pdb", 2), api.OtherName, pdbKey("app.pdb", 2), "under the requested name"},
+		{symid.PDBKey("APP.pdb", symid.DebugID{GUID: symid.GUID{2}}), api.OtherID, pdbKey("app.pdb", 2), "the build that you are debugging"},
 		{symid.PDBKey("bad.pdb", symid.DebugID{Age: 3}), api.OtherID, symid.PDBKey("bad.pdb", other), "package show " + string(failed)},
 		{symid.BreakpadKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "dump_syms"},
 		{symid.BreakpadKey("prog", fromELF), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "dump_syms"},
-		{symid.BuildIDKey(elf, symid.Debuginfo, ""), api.OtherArtifact, symid.BuildIDKey(elf, symid.Executable, ""), "only the executable was pushed"},
+		{symid.BuildIDKey(elf, symid.Debuginfo, ""), api.OtherArtifact, symid.BuildIDKey(elf, symid.Executable, ""), "push the unstripped file"},
 		{symid.BuildIDKey(short, symid.Executable, ""), api.OtherForm, symid.BuildIDKey(elf, symid.Executable, ""), "push the original file"},
-		{symid.MachOKey(uuid, symid.Executable, "img"), api.OtherArtifact, symid.MachOKey(uuid, symid.Debuginfo, ""), "only debug info was pushed"},
+		{symid.MachOKey(uuid, symid.Executable, "img"), api.OtherArtifact, symid.MachOKey(uuid, symid.Debuginfo, ""), "push the executable"},
 		{symid.BreakpadKey("img", symid.DebugID{GUID: uuid}), api.OtherForm, symid.MachOKey(uuid, symid.Debuginfo, ""), "dump_syms"},
 		{symid.TextByCodeKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherForm, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "dump_syms"},
 		{symid.MSFZKey("app.pdb", symid.DebugID{GUID: guid, Age: 2}), api.OtherForm, pdbKey("app.pdb", 2), "falls back to the uncompressed PDB"},
 		{pdbKey("zipped.pdb", 9), api.OtherForm, symid.MSFZKey("zipped.pdb", symid.DebugID{GUID: guid, Age: 9}), "push the uncompressed PDB as well"},
-		{symid.PEKey("b.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherName, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "renamed"},
+		{symid.PEKey("b.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), api.OtherName, symid.PEKey("app.exe", symid.CodeID{Timestamp: 1, ImageSize: 0x1000}), "under the requested name"},
 	} {
 		got := s.want(pathTo(tt.key), api.AnswerNeverSeen, "closest match: "+pathTo(tt.near), tt.next)
 		if len(got.Near) == 0 || got.Near[0].Relation != tt.relation || got.Near[0].Key != pathTo(tt.near) {
@@ -288,7 +289,7 @@ func TestFindBare(t *testing.T) {
 	s.CommitGood("app.pdb", pdbKey("app.pdb", 2))
 	s.want(guid.String(), api.AnswerServed, "served", "")
 	s.want(strings.ToLower(guid.String())+"2", api.AnswerServed, "served", "")
-	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "closest match: "+pathTo(pdbKey("app.pdb", 2)), "different linker runs")
+	got := s.want(guid.String()+"3", api.AnswerNeverSeen, "closest match: "+pathTo(pdbKey("app.pdb", 2)), "generated together with this binary")
 	if len(got.Near) != 1 || got.Near[0].Relation != api.OtherAge {
 		t.Errorf("near = %+v, want the other age", got.Near)
 	}
@@ -350,5 +351,19 @@ func TestFindUnreachable(t *testing.T) {
 	got := s.want(pathTo(k), api.AnswerUnreachable, "no node with a replica is responding: away", "start one of these nodes")
 	if f := got.Found[0]; f.Served || !f.Unreachable || !slices.Equal(f.Holders, []string{"away"}) {
 		t.Errorf("found = %+v, want it unreachable on away", f)
+	}
+}
+
+// TestFindWithScopedToken has no upstreams. The answer must mention the scope, but not reveal whether another product has the file.
+func TestFindWithScopedToken(t *testing.T) {
+	s := newShelf(t)
+	ctx := access.WithScope(t.Context(), catalog.Scope{Products: []string{"other"}})
+	key := pathTo(pdbKey("app.pdb", 1))
+	got, err := s.FindKeys(ctx, []api.FindQuery{{Q: key}})
+	if err != nil || !got[0].Limited || !strings.HasPrefix(got[0].Next, render.OtherProductAdvice) {
+		t.Errorf("FindKeys with a scope = %+v, %v, want advice about the scope", got, err)
+	}
+	if got := s.find(key, ""); got.Limited || strings.Contains(got.Next, render.OtherProductAdvice) {
+		t.Errorf("FindKeys without a scope = %+v, want nothing about a scope", got)
 	}
 }

@@ -6,18 +6,22 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/upstream"
 )
 
-// addRemedy adds advice to the result if an upstream may have the file, but was not queried because of the token's scope or because the
-// file name is private. Otherwise it may suggest a new upstream.
+// addRemedy adds advice to the result if the token's scope may hide the file, or if an upstream was not queried because the file name is
+// private. Otherwise it may suggest a new upstream.
 func (q *question) addRemedy(f *finder) {
 	upstreams := f.fsm.Upstreams()
 	isMiss := q.out.Answer == api.AnswerNeverSeen || q.out.Answer == api.AnswerPartial
 	hasOtherCause := q.out.Behind != "" || q.lacking != nil
 	switch {
+	case len(upstreams) == 0 && f.limited && q.mayBeVendors && q.out.IsUnknownBuild():
+		q.out.Limited = true
+		q.out.Advise(remedy.Say("%s; otherwise %s", render.OtherProductAdvice, q.out.Advice))
 	case len(upstreams) == 0:
 	case q.out.Answer == api.AnswerUpstream && !f.limited:
 		if advice := q.privateNameAdvice(f); advice != "" {

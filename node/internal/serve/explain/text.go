@@ -204,7 +204,7 @@ func fixFailure(id catalog.PackageID) remedy.Remedy {
 	return remedy.Say("fix the errors and push again; %s", remedy.SeeFindings.With(string(id)))
 }
 
-// similarAdvice says what to do if the catalog has only a similar key. Each relation between the keys has a usual cause.
+// similarAdvice says what to do if the catalog has only a similar key. It doesn't repeat the difference, which the answer describes.
 func (q *question) similarAdvice(m api.NearMiss) remedy.Remedy {
 	if m.IsFailedBuild() {
 		return fixFailure(m.Package)
@@ -215,12 +215,12 @@ func (q *question) similarAdvice(m api.NearMiss) remedy.Remedy {
 	switch m.Relation {
 	case api.OtherArtifact:
 		if q.asksFor(symid.KindPDB) {
-			return remedy.Say("only the binary was pushed: " + pushPDB)
+			return remedy.Say(pushPDB)
 		}
 		if q.wantsDebuginfo() {
-			return remedy.Say("only the executable was pushed: push the unstripped file, the .debug file or the dSYM from the same build as well")
+			return remedy.Say("push the unstripped file, the .debug file or the dSYM from the same build as well")
 		}
-		return remedy.Say("only debug info was pushed: push the executable from the same build as well")
+		return remedy.Say("push the executable from the same build as well")
 	case api.OtherForm:
 		if strings.Contains(m.Key, "/msfz0/") {
 			return remedy.Say("only the compressed PDB was pushed, which most debuggers cannot read: push the uncompressed PDB as well")
@@ -233,13 +233,13 @@ func (q *question) similarAdvice(m api.NearMiss) remedy.Remedy {
 		if q.asksFor(symid.KindBreakpad) || q.query.Lookup.ByCode {
 			return remedy.Say("if you use Breakpad, run dump_syms on the pushed file, and push the resulting .sym file")
 		}
-		return remedy.Say("push the original file too, because only a file generated from it was pushed")
+		return remedy.Say("push the original file too")
 	case api.OtherName:
-		return remedy.Say("the file was renamed: push it under the requested name")
+		return remedy.Say("push the file under the requested name")
 	case api.OtherAge:
-		return remedy.Say("the binary and the PDB come from different linker runs: push the PDB that was generated with this binary")
+		return remedy.Say("push the PDB that the linker generated together with this binary")
 	}
-	return remedy.Say("only a different build was pushed: push the build that you are debugging")
+	return remedy.Say("push the build that you are debugging")
 }
 
 func (q *question) wantsDebuginfo() bool {

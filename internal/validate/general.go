@@ -200,6 +200,8 @@ func (s *subject) addObject(format string, args ...any) {
 	s.add("GEN-OBJ", 0, format, args...)
 }
 
+const adviceOnUnreadable = "Copy it from the build output again, because it may be truncated or overwritten; if it is not meant for debuggers, leave it out"
+
 func (s *subject) checkDisguise() {
 	sev := func(code string) catalog.Severity {
 		if s.ignored {
@@ -248,7 +250,12 @@ func (s *subject) checkDisguise() {
 			return
 		}
 		// The finding quotes nothing, because whoever knows the hash of a source file can push it.
-		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, "not a binary or symbol file")
+		const text = "not a binary or symbol file"
+		if symbolName(s.name) && !s.ignored { // leaving it out would hide that the build's symbols are lost
+			s.addWithAdvice(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, text, adviceOnUnreadable)
+			return
+		}
+		s.addAs(sev("GEN-UNKNOWN"), "GEN-UNKNOWN", 0, text)
 	}
 }
 

@@ -20,8 +20,8 @@ func TestPageForms(t *testing.T) {
 }
 
 func TestSayKeepsPageForms(t *testing.T) {
-	got := Say("rerun %s, or %s", "the job", Ignore.With("%s"))
-	want := Remedy{Text: "rerun the job, or use `--ignore %s`", OnPage: "rerun the job, or enter `%s` in the Ignore field below", ID: Ignore}
+	got := Say("%s, or %s", "wait", RerunOrIgnore.With("%s"))
+	want := Remedy{Text: "wait, or rerun the job or use `--ignore %s`", OnPage: "wait, or rerun the job", ID: RerunOrIgnore}
 	if got != want {
 		t.Errorf("Say = %#v, want %#v", got, want)
 	}

@@ -23,9 +23,9 @@ var (
 		"check the state of the package that contains the similar file")
 	PinReleases  = define("pin-releases", "pin shipped releases with `symkeep package pin PRODUCT VERSION`", "pin shipped releases on their pages under Releases")
 	ListProducts = define("list-products", "run `symkeep package list` to see the products", "the Releases tab lists the products")
-	ListAccepted = define("list-accepted", "list them with `symkeep release accepted {1}`", "reload the page to see the accepted gaps")
+	ListAccepted = define("list-accepted", "list them with `symkeep release accepted {1}`", "reload the page to see the waivers")
 	AcceptBinary = define("accept-binary", "for a third-party binary, run `symkeep release accept {1}`",
-		"for a third-party binary, accept the gap on the page of its version")
+		"for a third-party binary, accept the gap on the page of its release")
 )
 
 // Remedies for the gaps of a version. Those are whole sentences, which some of these entries begin.
@@ -33,14 +33,16 @@ var (
 	Restore        = define("restore", "Run `symkeep package undelete {1}`", "Click Restore on the package's page")
 	SeeErrors      = define("see-errors", "Run `symkeep package show {1}` to see the errors", "Open the package to see the errors")
 	Retry          = define("retry", "Run `symkeep package retry {1}`", "Click Retry validation on the package's page")
-	Delete         = define("delete", "run `symkeep package delete {1}` with the pusher role", "click Delete on the package's page, which needs the pusher role")
+	Delete         = define("delete", "run `symkeep package delete {1}` with the pusher role", "delete the package")
 	UnpinAndDelete = define("unpin-and-delete", "run `symkeep package unpin {1}` and then `symkeep package delete {1}` with the pusher role",
-		"click Unpin and then Delete on the package's page, which needs the pusher role")
-	UnpinRelease     = define("unpin-release", "run `symkeep package unpin {1}`", "click Unpin at the top of this page")
+		"unpin and delete the package")
+	LeaveRelease = define("leave-release", "run `symkeep package unpin {1}` and then `symkeep package delete {1}` with the pusher role. "+
+		"Unpinning by ID leaves the rest of the release pinned. If you have given up the whole version, run `symkeep package unpin {2}` instead",
+		"unpin and delete the package")
 	Discard          = define("discard", "run `symkeep package discard {1}`", "click Discard on the package's page")
-	Ignore           = define("ignore", "use `--ignore {1}`", "enter `{1}` in the Ignore field below")
+	RerunOrIgnore    = define("rerun-or-ignore", "rerun the job or use `--ignore {1}`", "rerun the job")
 	AcceptEverywhere = define("accept-everywhere", "To accept every gap in these files in all versions, run `symkeep release accept {1}`.",
-		"To accept every gap in these files in all versions, enter their names and click Accept matching gaps below.")
+		"To accept their gaps in all releases, add a pattern under Waivers below.")
 )
 
 // Remedies about crashes.

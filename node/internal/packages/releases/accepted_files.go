@@ -19,6 +19,9 @@ type fileKey struct {
 	platform, text string
 }
 
+// keysWithDirectory is the number of fileKeys that tell files with the same name apart.
+const keysWithDirectory = 4
+
 // fileKeys returns the keys by which a file can be recognized in another version, from the most specific (its exact path) to the
 // least (its name without extension or version number).
 func fileKeys(platform, file, version string) []fileKey {
@@ -148,6 +151,24 @@ func (r *report) acceptedOnlyInBaseline(g gap, file string) *catalog.Acceptance 
 	for _, f := range r.accepted.files[exact] {
 		for _, baseline := range r.Compared {
 			if f.covers(acceptedKind(g.kind)) && r.accepted.ancestry.applies(f.Acceptance, g, baseline) && f.After != "" {
+				return f.Acceptance
+			}
+		}
+	}
+	return nil
+}
+
+// endedAcceptance is called for a gap that is not accepted. It returns the acceptance that would cover the gap if it had not been
+// fixed in the meantime, or nil.
+func (r *report) endedAcceptance(g gap, file string) *catalog.Acceptance {
+	if len(r.accepted.files) == 0 || g.after == "" {
+		return nil
+	}
+	kind := acceptedKind(g.kind)
+	keys := fileKeys(g.platform.String(), path.Join(g.folder, file), versionOfPath(kind, r.Version, g.after))
+	for _, key := range keys[:keysWithDirectory] {
+		for _, f := range r.accepted.files[key] {
+			if f.covers(kind) && r.accepted.ancestry.wasFixedSince(f.Acceptance, g) {
 				return f.Acceptance
 			}
 		}

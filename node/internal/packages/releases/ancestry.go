@@ -52,11 +52,19 @@ func (x *ancestry) applies(a *catalog.Acceptance, g gap, version string) bool {
 		return g.after == ""
 	case g.after == "" && g.kind == api.GapNotPushed: // a program that was removed must not be shipped
 		return false
-	case g.after != "" && g.after != a.After && x.descends(catalog.VersionKey(x.product, g.after), in): // it returned, and was lost again
+	case x.wasFixedSince(a, g):
 		return false
 	}
 	before := numbering.ParseDescribed(catalog.VersionKey(x.product, a.After))
 	return !isNextFullRelease(numbering.ParseDescribed(version), x.accepting[in], before)
+}
+
+// wasFixedSince reports whether the accepting version or a descendant had no gap, so that g is a new loss.
+func (x *ancestry) wasFixedSince(a *catalog.Acceptance, g gap) bool {
+	if g.after == "" || g.after == a.After {
+		return false
+	}
+	return x.descends(catalog.VersionKey(x.product, g.after), catalog.VersionKey(x.product, a.Version))
 }
 
 // isNextFullRelease reports whether partial is a prerelease or hotfix, and v is a later release that must again include the files

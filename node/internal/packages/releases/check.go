@@ -261,7 +261,7 @@ func (c *checker) checkPackages() {
 		switch {
 		case f.State == catalog.StateExpired:
 			g.awaited = true
-			g.text, g.next = "A push was interrupted.", remedy.Say("Rerun the job, or %s. %s", remedy.Ignore.With(string(f.ID)), adviceToDiscard(f.ID))
+			g.text, g.next = "A push was interrupted.", remedy.Say("To close the gap, %s. %s", remedy.RerunOrIgnore.With(string(f.ID)), adviceToDiscard(f.ID))
 		case f.State == catalog.StateStuck:
 			g.text, g.next = "No node could validate the push.", remedy.Say("%s.", remedy.Retry.With(string(f.ID)))
 		case c.canRetry(f.content):
@@ -288,7 +288,7 @@ func (c *checker) checkPackages() {
 		if len(p.parts) > 0 && !slices.ContainsFunc(p.parts, func(f part) bool { return !stored[f.digest] }) {
 			continue // another push has brought the same files
 		}
-		next := remedy.Say("Wait for it to finish. If its job has already ended, rerun the job or %s.", remedy.Ignore.With(string(p.ID)))
+		next := remedy.Say("Wait for it to finish. If its job has already ended, %s.", remedy.RerunOrIgnore.With(string(p.ID)))
 		if p.State == catalog.StateOpen {
 			next = remedy.Join(" ", next, adviceToDiscard(p.ID))
 		}
@@ -305,8 +305,7 @@ func (c *checker) adviceOnFailure(p catalog.Package) remedy.Remedy {
 	id := string(p.ID)
 	removal := remedy.Delete.With(id)
 	if c.isPinned(p.ID) {
-		removal = remedy.Say("%s. Unpinning by ID leaves the rest of the release pinned. If you have given up the whole version, %s instead",
-			remedy.UnpinAndDelete.With(id), remedy.UnpinRelease.With(render.CommandLine(p.Product, p.Version)))
+		removal = remedy.LeaveRelease.With(id, render.CommandLine(p.Product, p.Version))
 	}
 	return remedy.Say("%s, fix them, and push all its files again. If you do not need these files, %s.", remedy.SeeErrors.With(id), removal)
 }

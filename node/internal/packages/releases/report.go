@@ -99,6 +99,8 @@ func (r *report) addGap(g gap, file string) {
 	if partial := r.acceptedOnlyInBaseline(g, file); partial != nil {
 		g.old = false
 		g.text += " This gap was accepted for " + partial.Version + ", but that doesn't cover this release."
+	} else if ended := r.endedAcceptance(g, file); ended != nil {
+		g.text += " The waiver from " + ended.Version + " has ended, because the gap was fixed in " + g.after + "."
 	}
 	r.Gaps = r.appendFile(r.Gaps, g, file)
 	if row := r.row(g.platform); !slices.Contains(row.Gaps, g.kind) {

@@ -148,3 +148,22 @@ func TestExcusedFilesHaveCode(t *testing.T) {
 		}
 	}
 }
+
+func TestGapNamesTheWaiverThatEnded(t *testing.T) {
+	const ended = "The waiver from 3.0 has ended, because the gap was fixed in "
+	for name, tt := range map[string]struct{ steps, want string }{
+		"fixed afterwards":     {"2.0 good a b, 3.0 good a, all 3.0, 4.0 good a, 4.0 =, 3.0 good b", ended + "3.0."},
+		"fixed in a later one": {"2.0 good a b, 3.0 good a, all 3.0, 3.1 good a b, 4.0 good a", ended + "3.1."},
+		"lines":                {"3.0 good a-, all 3.0, 3.1 good a, 4.0 good a-", ended + "3.1."},
+		"another file":         {"2.0 good a b c, 3.0 good a c, all 3.0, 4.0 good a", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorldAt(t, raftfsm.MaxFeature)
+			w.play(t, "app", tt.steps)
+			gaps := w.mustCheck(t, api.ReleaseRequest{Product: "app", Version: "4.0"}).Gaps
+			if len(gaps) != 1 || !strings.HasSuffix(gaps[0].Text, tt.want) || tt.want == "" && strings.Contains(gaps[0].Text, "waiver") {
+				t.Errorf("gaps of 4.0 = %+v, want one that ends with %q", gaps, tt.want)
+			}
+		})
+	}
+}

@@ -89,7 +89,7 @@ func (c *Client) ModuleNames(ctx context.Context, q SearchQuery) (ModuleNames, e
 // FileMatches answers GET /api/v1/files. It has the files that match the text of a search, in any case.
 type FileMatches struct {
 	Names  []string      `json:"names"`  // names that contain the text, as in ModuleNames
-	Builds []ModuleBuild `json:"builds"` // files whose id begins with the text, if it has at least 4 hex digits
+	Builds []ModuleBuild `json:"builds"` // files whose ID or SHA-256 begins with the text, which needs at least 4 or 8 hex digits
 
 	// NextNames and NextBuilds are the offsets at which these lists continue.
 	NextNames  int `json:"next_names,omitempty"`

@@ -3,6 +3,7 @@ package view
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"slices"
 	"strings"
 
@@ -85,6 +86,10 @@ func (views Views) NamesWith(text string, limit int) (names []string, isPartial 
 // minIDDigits is the shortest beginning of an id that BuildsWithID searches for.
 const minIDDigits = 4
 
+// minDigestDigits is the shortest beginning of a SHA-256. Fewer digits would match unrelated files in a large catalog. Only
+// crafted files share more than maxDigests of them.
+const minDigestDigits, maxDigests = 8, 100
+
 // storedDigits has, for each kind of key with an id of its own, how many of the id's first digits are stored as they are printed.
 // The image size and the age that follow are printed without leading zeros.
 var storedDigits = []struct {
@@ -97,7 +102,7 @@ var storedDigits = []struct {
 
 var idPunctuation = strings.NewReplacer("-", "", "{", "", "}", "")
 
-// BuildsWithID returns files whose id begins with the hex digits in a text, at most limit. The text may have dashes and
+// BuildsWithID returns files whose id or SHA-256 begins with the hex digits in a text, at most limit. The text may have dashes and
 // braces. Files with the same content are listed once, as in Builds.
 func (views Views) BuildsWithID(text string, limit int) ([]Build, error) {
 	digits := idPunctuation.Replace(symid.Fold(text))
@@ -123,7 +128,70 @@ func (views Views) BuildsWithID(text string, limit int) ([]Build, error) {
 		}
 		return nil
 	})
-	return builds, err
+	if err != nil || len(digits) < minDigestDigits {
+		return builds, err
+	}
+	return views.appendByDigest(builds, digits, limit)
+}
+
+// appendByDigest appends the files whose SHA-256 begins with the hex digits, until builds has limit elements.
+func (views Views) appendByDigest(builds []Build, digits string, limit int) ([]Build, error) {
+	digests, err := views.digestsWith(digits)
+	if err != nil {
+		return nil, err
+	}
+	for _, digest := range digests {
+		isListed := slices.ContainsFunc(builds, func(b Build) bool { return b.File.SHA256 == digest })
+		if isListed || len(builds) >= limit {
+			continue
+		}
+		build, err := views.buildWithDigest(digest)
+		if errors.Is(err, catalog.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		builds = append(builds, build)
+	}
+	return builds, nil
+}
+
+// digestsWith returns the digests of the blobs that begin with the hex digits. It ignores the scope.
+func (views Views) digestsWith(digits string) (digests []catalog.Digest, err error) {
+	err = views.read(func(tx *bolt.Tx) error {
+		c := tx.Bucket(schema.BucketBlobs).Cursor()
+		for _, prefix := range bytePrefixes(digits) {
+			for k, _ := c.Seek([]byte(prefix)); bytes.HasPrefix(k, []byte(prefix)) && len(digests) < maxDigests; k, _ = c.Next() {
+				digests = append(digests, catalog.Digest(k))
+			}
+		}
+		return nil
+	})
+	return digests, err
+}
+
+// buildWithDigest returns the file with a SHA-256 in the newest good package, or else in the newest one. The error wraps
+// catalog.ErrNotFound if the scope has no such file.
+func (views Views) buildWithDigest(digest catalog.Digest) (Build, error) {
+	match := &FileMatch{Digest: digest}
+	for _, state := range []catalog.State{catalog.StateGood, ""} {
+		packages, _, err := views.Packages(PackageFilter{Contains: match, State: state}, "", 1)
+		if err != nil {
+			return Build{}, err
+		}
+		if len(packages) == 0 {
+			continue
+		}
+		matched, err := views.MatchIn(match, packages[0].ID)
+		if err != nil {
+			return Build{}, err
+		}
+		file, err := views.File(matched.Package, matched.File)
+		file.Findings = nil
+		return Build{Package: packages[0], File: file}, err
+	}
+	return Build{}, catalog.ErrNotFound
 }
 
 // bytePrefixes returns the bytes with which an id may begin if it begins with the hex digits.

@@ -26,7 +26,7 @@ func Modules(node ModuleIndex) symhttp.Group {
 	return selectionGroup(
 		symhttp.Get("/api/v1/modules", reader, symhttp.Query(h.listModules, modulesParams...), "list file names").Filtered(),
 		symhttp.Get("/api/v1/modules/*", reader, symhttp.Query(h.showModule, moduleParams...), "list the builds of a file, newest first").Filtered(),
-		symhttp.Get("/api/v1/files", reader, symhttp.Query(h.searchFiles, searchParams...), "search for files by partial name or ID prefix").Filtered(),
+		symhttp.Get("/api/v1/files", reader, symhttp.Query(h.searchFiles, searchParams...), "search for files by partial name, ID prefix or SHA-256 prefix").Filtered(),
 	)
 }
 
@@ -80,7 +80,7 @@ func (h modules) showModule(ctx context.Context, rq *symhttp.Request) (page api.
 }
 
 var searchParams = []openapi.Param{
-	openapi.InQuery[string]("search", "part of a name, or at least the first 4 digits of an ID (case-insensitive)"),
+	openapi.InQuery[string]("search", "part of a name, or at least the first 4 digits of an ID or 8 of a SHA-256 (case-insensitive)"),
 	offsetParam,
 	openapi.InQuery[int]("limit", "1 to 500 names and files, 20 by default"),
 }

@@ -58,7 +58,7 @@ func TestUpstreamsForOperators(t *testing.T) {
 		}
 		pages := visitor{t, n.web, "http://" + n.httpAdvertised}
 		pages.want("/ui/missing", nil, "upstream vendor does not have it", "private name")
-		pages.want("/ui/find?q="+offered.lookup(), nil, "Nothing is missing", "Served by upstream vendor")
+		pages.want("/ui/find?q="+offered.lookup(), nil, "Debuggers can download this file.", "Served by upstream vendor")
 
 		v.handle("", hangs)
 		late := breakpad(4, 100).lookup()

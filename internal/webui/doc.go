@@ -6,8 +6,8 @@
 //
 //  1. Write NAME.go with a function of type pageFunc, and templates/NAME.html, which defines the template "content".
 //  2. Add the function to the routes in ui.go. If people should find the page in the navigation, add it to navigation.go.
-//  3. Use a Table for lists. It has a permalink, and exports for CSV and JSON. Fill it with a pagedList, and add it to
-//     TestLongLists in package node.
+//  3. Use a Table for lists. It has a permalink, and exports for CSV and JSON. Fill it with a pagedList, and tell
+//     TestLongLists in package node where the API has the same rows.
 //
 // A form that changes something posts to a path with an actionFunc, which returns the next page and a message for it.
 // After an error the visitor gets the page with the form again, whose template fills the fields with .Input. Handlers

@@ -53,7 +53,7 @@ func (u *UI) manualPage(r request) (*Page, error) {
 		v.Page = *page
 	} else {
 		v.Title = "Search the manual"
-		v.List.ID = "results"
+		v.List.ID, v.List.Untitled = "results", true
 		all := m.Search(v.Query, math.MaxInt)
 		v.Results, err = pageOf(r, v.List, all, searchRows, len(all))
 	}

@@ -72,7 +72,7 @@ func TestSearchForLocalPath(t *testing.T) {
 	f.answers["GET /api/v1/files"], f.answers["GET /api/v1/packages"] = api.FileMatches{}, api.PackagesPage{}
 	f.answers["POST /api/v1/symbolicate/file"] = &api.Error{Status: http.StatusBadRequest, Code: api.CodeInvalid, Message: "no frame"}
 	for _, path := range []string{`C:\build\a b.pdb`, `"C:\build\a b.pdb"`, "/home/ann/a b.pdb"} {
-		wantPage(t, f.visit("GET", keyPath(path)), 200, "<h1>a b.pdb")
+		wantPage(t, f.visit("GET", keyPath(path)), 200, "<h1>Builds of a b.pdb")
 	}
 }
 
@@ -111,6 +111,6 @@ func TestAcceptWithoutComparison(t *testing.T) {
 	reach := remedy.AcceptEverywhere.With("shop 'Linux x64/shop'")
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{Reach: reach.Text, ReachAdvice: reach}
 	form := "product=shop&version=2&gaps=" + checksum(gaps)
-	wantPage(t, f.submit(releasesPath+"/accept", form), 200, "click Accept matching gaps below", "!`", "!default comparison")
+	wantPage(t, f.submit(releasesPath+"/accept", form), 200, "add a pattern under Waivers below", "!`", "!default comparison")
 	wantPage(t, f.submit(releasesPath+"/accept", form+"&previous=none"), 200, "notice warn", "default comparison", `value="none"`)
 }

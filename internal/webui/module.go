@@ -17,7 +17,7 @@ func modulePath(file string) string { return "/ui/modules/" + url.PathEscape(sym
 func (u *UI) module(r request) (*Page, error) { return u.moduleNamed(r, r.PathValue("name")) }
 
 func (u *UI) moduleNamed(r request, name string) (*Page, error) {
-	t := &Table{ID: "builds", Caption: "Builds", Empty: "No package contains a file with this name.",
+	t := &Table{ID: "builds", Caption: "Builds", Untitled: true, Empty: "No package contains a file with this name.",
 		Columns: []string{"Product", "Version", "Contents", "State", "Branch", "Kind", "Architecture", "Ids", "Size", "Built", "Pushed", "Releases", "Also in", "File", "Package"},
 		Minor:   []string{"Kind", "Size", "Built"}, ExportOnly: []string{"File", "Package"}, ExportLast: []string{"Contents", "Releases"}}
 	fetch := func(cursor string, limit int) (part[api.ModuleBuild], error) {
@@ -35,7 +35,7 @@ func (u *UI) moduleNamed(r request, name string) (*Page, error) {
 		}
 		t.Rows = append(t.Rows, append(buildRow(b), releases, others, text(b.File.Path), text(string(b.Package))))
 	}
-	p := &Page{Title: name, Template: "module", Section: packagesPath, Tables: []*Table{t}}
+	p := &Page{Title: "Builds of " + name, Template: "module", Section: packagesPath, Tables: []*Table{t}}
 	if t.hasItems() {
 		return p, nil
 	}

@@ -53,7 +53,7 @@ func TestOtherBuildsNeedNoAttention(t *testing.T) {
 		Packages: []api.Failed{{Package: catalog.Package{ID: pageID, Product: "shop", Version: "8", State: catalog.StateFailed}}},
 		Releases: []api.ReleaseSummary{{Product: "shop", Version: "9", Gaps: 1, Attention: api.Attention{InProgress: true}}},
 	}
-	wantPage(t, f.visit("GET", Root), 200, "Nothing needs attention", "2 other builds", "shop 9", "is in progress", "shop 8", "!Needs attention")
+	wantPage(t, f.visit("GET", Root), 200, "Nothing needs attention", "2 other releases", "shop 9", "is in progress", "shop 8", "!Needs attention")
 }
 
 func TestBucketOnPages(t *testing.T) {

@@ -250,7 +250,7 @@ func (u *UI) acceptAndRetry(r request) (outcome, error) {
 	if _, err := u.api.AcceptGaps(r.Context(), q); err != nil {
 		return o, err
 	}
-	o.Text = "Accepted the gaps of " + render.Count(len(q.Patterns), "file") + " in all versions of " + q.Product + ", and started a new validation."
+	o.Text = "Accepted the gaps of " + render.Count(len(q.Patterns), "file") + " in all releases of " + q.Product + ", and started a new validation."
 	return o, u.api.Retry(r.Context(), id)
 }
 
@@ -272,7 +272,7 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 		return o, err
 	}
 	if p, err := u.api.Package(r.Context(), id, 0); err == nil && p.Unpinned {
-		o.Warnings = []string{"The package has not returned to its release. To bring it back, pin the version on its own page."}
+		o.Warnings = []string{"The package has not returned to its release. To bring it back, pin the release on its own page."}
 	}
 	return o, nil
 }

@@ -103,9 +103,6 @@ func (u *UI) addFiles(r request, v *packageView) (*Table, error) {
 		return part[catalog.File]{items: page.Files, next: offsetCursor(page.Next), total: &page.Total}, err
 	}
 	files, err := pagedList[catalog.File]{param: "after", rows: fileRows, fetch: fetch}.read(r, t)
-	if t.Next != "" {
-		t.Next += "#" + t.ID
-	}
 	for _, f := range files {
 		if r.exporting() {
 			t.Rows = append(t.Rows, fileRow(f))
@@ -115,12 +112,17 @@ func (u *UI) addFiles(r request, v *packageView) (*Table, error) {
 		if v.MayChange && v.IsSalvageable() && !validate.IsCorrupt(f.Findings) {
 			l.Download = downloadPath(v.ID, f)
 		}
-		if !r.who.MayReadSources(v.Product) && f.Kind.MayBeSource() {
+		if !r.mayRead(v.Product, f) {
 			l.Download = ""
 		}
 		v.Lines = append(v.Lines, l)
 	}
 	return t, err
+}
+
+// mayRead reports whether the source access of the visitor allows downloading a file of a product.
+func (r request) mayRead(product string, f catalog.File) bool {
+	return r.who.MayReadSources(product) || !f.Kind.MayBeSource()
 }
 
 func downloadPath(id catalog.PackageID, f catalog.File) string {

@@ -44,10 +44,13 @@ func (f packageFilter) Details() string {
 	return strings.Join(set, ", ")
 }
 
-// States returns the choices for State.
-func (packageFilter) States() (choices []Cell) {
-	for _, s := range []catalog.State{catalog.StateGood, catalog.StateFailed, catalog.StateStuck, catalog.StateCommitted, catalog.StateOpen,
-		catalog.StateTrashed, catalog.StatePurged, catalog.StateExpired} {
+// States returns the choices for State. A rare state is offered only if the address selects it.
+func (f packageFilter) States() (choices []Cell) {
+	states := []catalog.State{catalog.StateGood, catalog.StateFailed, catalog.StateOpen, catalog.StateTrashed}
+	if f.State != "" && !slices.Contains(states, f.State) {
+		states = append(states, f.State)
+	}
+	for _, s := range states {
 		choices = append(choices, state(s))
 	}
 	return choices
@@ -78,6 +81,7 @@ func (u *UI) packages(r request) (*Page, error) {
 		return p, err
 	}
 	t := newPackageTable("packages", "Packages")
+	t.Untitled = true
 	listed, err := u.listPackages(r, t, q)
 	if err != nil {
 		return p, err
@@ -99,7 +103,7 @@ func (u *UI) packages(r request) (*Page, error) {
 	if q.Labels[catalog.LabelCommit] != "" {
 		t.show("Commit")
 	}
-	t.Untitled, p.Tables = true, []*Table{t}
+	p.Tables = []*Table{t}
 	switch {
 	case t.Next != "":
 		t.Empty = "No matching packages have been found so far."
@@ -133,7 +137,7 @@ func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
 		}
 	}
 	q := api.PackagesQuery{Search: f.Search, Product: f.Product, Version: f.Version, By: f.By, State: f.State, Labels: map[string]string{},
-		Contains: f.Contains, Pinned: f.Pinned}
+		Contains: withoutChecksumSyntax(f.Contains), Pinned: f.Pinned}
 	if f.Branch != "" {
 		q.Labels[catalog.LabelBranch] = f.Branch
 	}
@@ -182,9 +186,9 @@ func checkPeriod(from, to string) error {
 // newPackageTable returns a table for addPackages.
 func newPackageTable(id, caption string) *Table {
 	return &Table{ID: id, Caption: caption, Empty: "No matching packages.", SingleLine: true,
-		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed", "Last used", "Package"},
-		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Commit", "Pushed by", "Files", "Errors", "Package"},
-		ExportLast: []string{"Platform", "Last used"}}
+		Columns: []string{"Product", "Version", "Platform", "State", "Branch", "Commit", "Pushed by", "Files", "Size", "Errors", "Warnings", "Built", "Pushed", "Last used", "Package", "Pin"},
+		Minor:   []string{"Commit", "Size", "Warnings"}, ExportOnly: []string{"Commit", "Pushed by", "Files", "Errors", "Package", "Pin"},
+		ExportLast: []string{"Platform", "Last used", "Pin"}}
 }
 
 func (t *Table) addPackages(packages []catalog.Package) {
@@ -226,7 +230,7 @@ func packageRow(p catalog.Package) []Cell {
 	commit := p.Labels[catalog.LabelCommit]
 	return []Cell{text(p.Product).withLink(link), text(p.Version).withLink(link), text(strings.Join(p.Platforms, ", ")), status, text(p.Labels[catalog.LabelBranch]),
 		{Text: shortID(commit), Data: commit, Code: true}, by,
-		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt), lastUse(p), text(string(p.ID))}
+		number(p.Files), bytesCell(p.Bytes), number(p.Errors), number(p.Warnings), stamp(p.BuiltAt), stamp(p.OpenedAt), lastUse(p), text(string(p.ID)), text(p.Pin)}
 }
 
 // lastUse shows only the day, because nodes record a use at most twice a day.
@@ -241,6 +245,8 @@ func lastUse(p catalog.Package) Cell {
 func packageState(p catalog.Package) Cell {
 	cell := state(p.State)
 	switch {
+	case p.Discarded:
+		cell.Text = "discarded"
 	case p.Failure.NeedsAction:
 		cell.Mark = "bad"
 	case p.Failure.FixedBy != "":

@@ -24,8 +24,8 @@ type releaseView struct {
 	TakenOut []catalog.PackageID // of the pinned release, by unpinning them
 
 	MayPush     bool
-	MayAccept   bool // the visitor may accept gaps and withdraw acceptances
-	AcceptAll   *acceptForm
+	MayAccept   bool        // the visitor may accept gaps and withdraw acceptances
+	AcceptAll   *acceptForm // nil if it would only repeat the form of one gap
 	Acceptances []acceptanceView
 
 	checksums     []string   // of all accept forms
@@ -47,6 +47,24 @@ func (v releaseView) WithLines() string {
 // GapMark returns the color for the gaps of the version.
 func (v releaseView) GapMark() string { return gapMark(v.Attention) }
 
+// NoteCount describes the notes, such as "2 accepted gaps and 1 note".
+func (v releaseView) NoteCount() string {
+	accepted := 0
+	for _, note := range v.Notes {
+		if note.Accepted != "" {
+			accepted++
+		}
+	}
+	var parts []string
+	if accepted > 0 {
+		parts = append(parts, render.Count(accepted, "accepted gap"))
+	}
+	if others := len(v.Notes) - accepted; others > 0 {
+		parts = append(parts, render.Count(others, "note"))
+	}
+	return strings.Join(parts, " and ")
+}
+
 // IsDeleted reports whether a compared version is deleted, so that it may have no page.
 func (v releaseView) IsDeleted(version string) bool {
 	return slices.Contains(v.ComparedDeleted, version)
@@ -55,10 +73,10 @@ func (v releaseView) IsDeleted(version string) bool {
 // A gapView is a gap with the first of its files.
 type gapView struct {
 	render.GapEntry
-	Accept *acceptForm
-	Name   string // of its kind
-	More   int    // files that are not listed
-	Mark   string // its color; empty for a note
+	Accept *acceptForm // if it is nil, the action of the gap is to open its package
+	Name   string      // of its kind
+	More   int         // files that are not listed
+	Mark   string      // its color; empty for a note
 }
 
 // Bounds of the page of a version.
@@ -95,7 +113,10 @@ func (u *UI) release(r request) (*Page, error) {
 	v.TakenOut = u.takenOut(r, checked)
 	v.Problems, v.MoreProblems = v.gapViews(checked.Gaps)
 	v.Minor, v.MoreMinor = v.gapViews(checked.Notes)
-	v.AcceptAll, v.Acceptances = v.acceptForm(checked.Gaps), acceptanceViews(stored.Acceptances)
+	v.Acceptances = acceptanceViews(stored.Acceptances, checked.Gaps)
+	if v.needsAcceptAll() {
+		v.AcceptAll = v.acceptForm(checked.Gaps)
+	}
 	packages, err := versionPackages(r, checked)
 	p.Tables = []*Table{platformTable(checked), packages, gapTable(r, checked)}
 	return p, err
@@ -109,7 +130,7 @@ func versionPackages(r request, checked api.Release) (*Table, error) {
 	if r.exporting() {
 		return t, err
 	}
-	t.ExportOnly = []string{"Product", "Version", "Files", "Errors", "Package"} // there is room for the commit and the pusher here
+	t.ExportOnly = []string{"Product", "Version", "Files", "Errors", "Package", "Pin"} // there is room for the commit and the pusher here
 	for _, row := range t.Rows {
 		row[2] = text(cmp.Or(row[2].Text, "unknown")).withLink(row[0].Link)
 	}
@@ -139,7 +160,11 @@ func (v *releaseView) gapViews(gaps []api.ReleaseGap) (views []gapView, more int
 	for _, e := range entries[:min(len(entries), maxGapCards)] {
 		g := gapView{GapEntry: e, Name: render.GapName(e.Kind), More: max(0, len(e.Files)-maxGapFiles)}
 		if e.Next != "" {
-			g.Accept, g.Mark = v.acceptForm(e.Gaps), v.GapMark()
+			g.Mark = v.GapMark()
+		}
+		isRestorable := e.Kind == api.GapDeleted && e.Package != ""
+		if e.Next != "" && !isRestorable {
+			g.Accept = v.acceptForm(e.Gaps)
 		}
 		g.Files, g.New = e.Files[:len(e.Files)-g.More], e.New && len(v.Compared) > 0
 		views = append(views, g)
@@ -147,8 +172,14 @@ func (v *releaseView) gapViews(gaps []api.ReleaseGap) (views []gapView, more int
 	return views, len(entries) - len(views)
 }
 
+// needsAcceptAll reports whether there are several gaps to accept, or one whose card has another action.
+func (v *releaseView) needsAcceptAll() bool {
+	acceptable := slices.DeleteFunc(slices.Clone(v.Problems), func(g gapView) bool { return !g.Acceptable() })
+	return v.MoreProblems > 0 || len(acceptable) > 1 || len(acceptable) == 1 && acceptable[0].Accept == nil
+}
+
 func platformTable(r api.Release) *Table {
-	t := &Table{ID: "platforms", Caption: "Platforms", Empty: "The platform could not be determined from any of the files.",
+	t := &Table{ID: "platforms", Caption: "Platforms", Untitled: true, Empty: "The platform could not be determined from any of the files.",
 		Columns: []string{"Platform", "State", "Programs", "Before", "Lines", "Sources"}}
 	for _, p := range r.Platforms {
 		state := Cell{Text: render.PlatformState(p), Mark: "quiet"}

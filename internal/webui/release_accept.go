@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
@@ -77,7 +78,7 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 		q.AddGaps(entries[at].Gaps)
 	}
 	stored, err := u.api.AcceptGaps(r.Context(), q)
-	o.Text = "Saved " + render.Count(len(stored.Acceptances), "acceptance") + " for " + q.Product + "."
+	o.Text = "Saved " + render.Count(len(stored.Acceptances), "waiver") + " for " + q.Product + "."
 	if stored.Reach != "" {
 		o.Text += " " + stored.ReachAdvice.Page()
 	}
@@ -137,9 +138,9 @@ func (u *UI) withdrawAcceptance(r request) (outcome, error) {
 		return o, err
 	}
 	if len(removed.Acceptances) == 0 {
-		return o, badInput("Someone has already withdrawn this acceptance.")
+		return o, badInput("Someone has already withdrawn this waiver.")
 	}
-	o.Text = "Withdrew " + render.Count(len(removed.Acceptances), "acceptance") + "."
+	o.Text = "Withdrew " + render.Count(len(removed.Acceptances), "waiver") + "."
 	if a := removed.Acceptances[0]; a.Version == "" { // the page of a version offers its own gaps again
 		fields := map[string]string{"product": q.Product, "version": r.FormValue("version"), "pattern": a.Pattern, "reason": a.Reason}
 		o.Undo = &undoForm{releasesPath + "/accept", fields}
@@ -152,15 +153,23 @@ type acceptanceView struct {
 	Pattern, Gaps, Who string
 	Version, Path      string
 	All                string // the version, if the row is a summary
+	IsUnused           bool   // the release has this gap nevertheless
 }
 
 // maxSingleAcceptances is the number of acceptances per version above which they are summarized in one row.
 const maxSingleAcceptances = 20
 
 // acceptanceViews returns one row per accepted gap, but a single summary row for a version with more than maxSingleAcceptances.
-func acceptanceViews(all []catalog.Acceptance) (views []acceptanceView) {
+func acceptanceViews(all []catalog.Acceptance, open []api.ReleaseGap) (views []acceptanceView) {
 	patterns := map[string][]string{} // by version
 	summarized := map[string]bool{}
+	type fileGap struct{ kind, platform, path string }
+	isOpen := map[fileGap]bool{}
+	for _, g := range open {
+		for _, path := range g.Paths {
+			isOpen[fileGap{string(g.Kind), g.Platform, path}] = true
+		}
+	}
 	for _, a := range all {
 		patterns[a.Version] = append(patterns[a.Version], a.Pattern)
 	}
@@ -168,7 +177,9 @@ func acceptanceViews(all []catalog.Acceptance) (views []acceptanceView) {
 		versionPatterns := patterns[a.Version]
 		switch {
 		case a.Version == "" || len(versionPatterns) <= maxSingleAcceptances:
-			views = append(views, acceptanceView{Pattern: a.Pattern, Version: a.Version, Path: a.Path, Gaps: render.AcceptedGaps(a), Who: render.Acceptance(a)})
+			platform, _, _ := strings.Cut(a.Pattern, "/")
+			views = append(views, acceptanceView{Pattern: a.Pattern, Version: a.Version, Path: a.Path, Gaps: render.AcceptedGaps(a), Who: render.Acceptance(a),
+				IsUnused: isOpen[fileGap{a.Kind, platform, a.Path}]})
 		case !summarized[a.Version]:
 			summarized[a.Version] = true
 			views = append(views, acceptanceView{Pattern: render.FirstOf(versionPatterns, 2), Gaps: "as in " + a.Version, All: a.Version})

@@ -59,9 +59,9 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 	case checked.Behind != "":
 		return o, badInputWith("Try again.", "Nothing was pinned, because this node's package list may be out of date: %s.", checked.Behind)
 	case len(checked.Pinned)+len(checked.Unpinned) == 0:
-		return o, badInput("Nothing was pinned, because this version has no good package.")
+		return o, badInput("Nothing was pinned, because this release has no good package.")
 	case checked.PinnedRelease && u.takenOut(r, checked) == nil: // pinning it again would replace the reason
-		return o, badInput("Nothing was changed, because someone has already pinned this version.")
+		return o, badInput("Nothing was changed, because someone has already pinned this release.")
 	}
 	pinned, err := u.api.PinRelease(r.Context(), api.PinReleaseRequest{Product: q.Product, Version: q.Version, Reason: r.param("reason")})
 	if err != nil {
@@ -72,7 +72,7 @@ func (u *UI) pinRelease(r request) (outcome, error) {
 		return o, err
 	}
 	if i := slices.IndexFunc(packages, isLeftOut); i >= 0 {
-		return o, badInputWith("Pin the version again once it has one.", "The good packages are pinned, but package %s is not, because it has no verdict yet.", packages[i].ID)
+		return o, badInputWith("Pin the release again once it has one.", "The good packages are pinned, but package %s is not, because it has no verdict yet.", packages[i].ID)
 	}
 	newlyPinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return p.Pin == "" || !slices.Contains(checked.Unpinned, p.ID) })
 	o.Text = "Pinned the release."
@@ -100,7 +100,7 @@ func (u *UI) unpinRelease(r request) (outcome, error) {
 	}
 	pinned := slices.DeleteFunc(packages, func(p catalog.Package) bool { return !api.ChangeUnpin.Affects(p) })
 	if len(pinned) == 0 {
-		return o, badInput("This version has no pinned package.")
+		return o, badInput("This release has no pinned package.")
 	}
 	for _, p := range pinned {
 		if err := u.api.Unpin(r.Context(), p.ID, api.DeleteRequest{UnlessProtected: true}); err != nil {

@@ -19,12 +19,37 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
-		"2 gaps, 2 new", "only checks what was pushed", "Linux x64, Windows x64", "Windows x64: No PDB", checksum(gaps), "Accepted by nightly", "Withdraw")
+		"2 gaps, 2 new", "Linux x64, Windows x64", "Windows x64: No PDB", checksum(gaps), "Accepted by nightly", "Withdraw", "only checks what was pushed")
 	const form = "product=shop&version=2&gaps="
 	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps[:1])), 400, "the gaps have changed")
-	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps)), 200, "acceptances for shop")
+	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps)), 200, "waivers for shop")
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "available for 1 of 3 pushed binaries", "!every pushed")
+}
+
+func TestEachGapHasOneAction(t *testing.T) {
+	gap := func(kind api.GapKind, file string) api.ReleaseGap {
+		return api.ReleaseGap{Kind: kind, Platform: "Linux x64", Files: []string{file}, Paths: []string{file}, Package: pageID, Next: "Fix it."}
+	}
+	gaps := []api.ReleaseGap{gap(api.GapNoLines, "a"), gap(api.GapFailed, "b"), gap(api.GapDeleted, "c")}
+	ended := catalog.Acceptance{Pattern: "Linux x64/a", Kind: string(api.GapNoLines), Version: "1", Path: "a"}
+	other := catalog.Acceptance{Pattern: "Linux x64/z", Kind: string(api.GapNoLines), Version: "1", Path: "z"}
+	f := wellAPI()
+	f.answers["GET /api/v1/whoami"] = api.Identity{Role: catalog.RolePusher, Products: []string{"shop"}}
+	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Gaps: gaps}
+	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{ended, other}}
+	page := f.visit("GET", releasePath("shop", "2")).Body.String()
+	_, section, _ := strings.Cut(page, `<section id="gaps">`)
+	section, rest, _ := strings.Cut(section, "</section>")
+	cards := strings.Split(section, `class="card finding`)[1:]
+	for i, want := range []string{"Accept this gap", "Open the package", "Open the package"} {
+		if actions := strings.Count(cards[i], "<form") + strings.Count(cards[i], "<a "); actions != 1 || !strings.Contains(cards[i], want) {
+			t.Errorf("the %s gap has %d actions, want only %q:\n%s", gaps[i].Kind, actions, want, cards[i])
+		}
+	}
+	if n := strings.Count(rest, "does not cover this release"); n != 1 || !strings.Contains(rest, checksum(gaps)) {
+		t.Errorf("%d waivers are marked, want 1, and a form that also accepts the deleted file:\n%s", n, rest)
+	}
 }
 
 func TestPinOnReleasePage(t *testing.T) {

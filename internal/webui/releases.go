@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"cmp"
 	"net/url"
 	"strings"
 
@@ -28,16 +27,19 @@ type releasesView struct {
 	Total int
 }
 
+// NeedsFilter reports whether the list is long enough for a search field.
+func (v releasesView) NeedsFilter() bool { return v.Total > 10 || v.Search != "" }
+
 func (u *UI) releases(r request) (*Page, error) {
 	if r.FormValue("version") != "" {
 		return u.release(r)
 	}
 	q := api.ReleasesQuery{Product: r.FormValue("product"), Search: r.param("search")}
-	v := releasesView{ReleasesQuery: q, Noun: "version"}
-	t := &Table{ID: "releases", Caption: "Versions", Untitled: true, Minor: []string{"Packages", "Versions"},
-		Columns: []string{"Version", "Branch", "State", "Platforms", "Packages", "Pushed"}}
+	v := releasesView{ReleasesQuery: q, Noun: "release"}
+	t := &Table{ID: "releases", Caption: "Releases", Untitled: true, Minor: []string{"Packages", "Versions"}, ExportOnly: []string{"Pin"},
+		Columns: []string{"Version", "Branch", "State", "Platforms", "Packages", "Pushed", "Pin"}}
 	if q.Product == "" {
-		v.Noun, t.Caption, t.Columns = "product", "Products", []string{"Product", "Version", "Branch", "State", "Platforms", "Versions", "Pushed"}
+		v.Noun, t.Caption, t.Columns = "product", "Products", []string{"Product", "Version", "Branch", "State", "Platforms", "Versions", "Pushed", "Pin"}
 	}
 	t.Empty = "No matching " + v.Noun + "s."
 	if q == (api.ReleasesQuery{}) {
@@ -58,7 +60,11 @@ func (u *UI) releases(r request) (*Page, error) {
 	for _, s := range listed {
 		t.Rows = append(t.Rows, releaseRow(s, q.Product == ""))
 	}
-	return &Page{Title: cmp.Or(q.Product, "Releases"), Template: "releases", Tables: []*Table{t}, Content: v}, nil
+	title := "Releases"
+	if q.Product != "" {
+		title += " of " + q.Product
+	}
+	return &Page{Title: title, Template: "releases", Tables: []*Table{t}, Content: v}, nil
 }
 
 func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
@@ -92,7 +98,7 @@ func releaseRow(s api.ReleaseSummary, withProduct bool) (row []Cell) {
 		platforms.Tags, names = append(platforms.Tags, tag), append(names, tag.Text)
 	}
 	platforms.Data = strings.Join(names, ", ")
-	return append(row, text(s.Version).withLink(link), text(render.Branch(s)), state, platforms, number(count), stamp(s.PushedAt))
+	return append(row, text(s.Version).withLink(link), text(render.Branch(s)), state, platforms, number(count), stamp(s.PushedAt), text(state.Badge))
 }
 
 // gapMark returns the color for the gaps of a version.

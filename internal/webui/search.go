@@ -12,6 +12,7 @@ import (
 	"symkeep/internal/crash/dumps"
 	"symkeep/internal/render"
 	"symkeep/internal/symid"
+	"symkeep/internal/sys/lazyre"
 	"symkeep/internal/webui/manual"
 )
 
@@ -30,10 +31,10 @@ type searchView struct {
 	NamesArePartial bool // as in api.FileMatches
 }
 
-// search handles the text in a search field. It lists the packages, names, IDs and manual sections that match.
-// If the text is the complete ID or path of a symbol, or comes from a log, the Crashes page explains it instead.
+// search handles the text in a search field. It lists the packages, names, IDs and manual sections that match. If the text
+// identifies one file, it shows that file. If it comes from a log, the Crashes page explains it instead.
 func (u *UI) search(r request) (*Page, error) {
-	words := r.param("q")
+	words := withoutChecksumSyntax(r.param("q"))
 	if words == "" || r.param("file") != "" {
 		return u.find(r)
 	}
@@ -45,12 +46,12 @@ func (u *UI) search(r request) (*Page, error) {
 		return nil, err
 	}
 	v := searchView{Text: words, Manual: m.Search(words, manualRows)}
-	if len(words) > maxSearchText || strings.Contains(words, "\n") {
-		return u.findOrManual(r, v)
-	}
 	key, isKey := dumps.PastedQuery(words)
 	if isKey && strings.ContainsAny(key, `/\`) {
-		return u.find(r)
+		return u.file(r, key)
+	}
+	if len(words) > maxSearchText || strings.Contains(words, "\n") {
+		return u.findOrManual(r, v)
 	}
 	files, err := u.api.SearchFiles(r.Context(), api.SearchQuery{Text: key, Limit: searchRows})
 	if err != nil {
@@ -58,17 +59,24 @@ func (u *UI) search(r request) (*Page, error) {
 	}
 	v.NamesArePartial = files.NamesArePartial
 	if isKey && hasID(files.Builds, key) {
-		return u.find(r)
+		return u.file(r, key)
 	}
 	packages, err := u.searchPackages(r, &v, api.PackagesQuery{Search: words}, url.Values{"search": {words}})
 	if err != nil {
 		return nil, err
 	}
+	if !packages.hasItems() && len(files.Names) == 0 && len(files.Builds) == 1 {
+		if digest := files.Builds[0].File.SHA256.String(); strings.HasPrefix(digest, strings.ToLower(key)) {
+			return u.file(r, digest)
+		}
+	}
 	if !packages.hasItems() && len(files.Builds) == 0 {
 		nothingElseMatches := len(v.Manual) == 0 && !files.NamesArePartial
 		switch {
 		case len(files.Names) == 0 && isWord(words) && len(v.Manual) > 0: // such as "dead", which could also be an ID
-		case len(files.Names) == 0 && (isKey || mayBeLog(words)):
+		case len(files.Names) == 0 && isKey:
+			return u.file(r, key)
+		case len(files.Names) == 0 && mayBeLog(words):
 			return u.findOrManual(r, v)
 		case len(files.Names) == 1 && (nothingElseMatches || isFullFileName(words, files.Names[0])):
 			return u.moduleNamed(r, files.Names[0])
@@ -79,6 +87,17 @@ func (u *UI) search(r request) (*Page, error) {
 		return nil, err
 	}
 	return searchPage(v, names, packages, ids), nil
+}
+
+// checksumLine matches a SHA-256 as sha256sum, shasum --tag, openssl, Get-FileHash, Docker and Git LFS print it.
+var checksumLine = lazyre.New(`(?i)^(?:\\?([0-9a-f]{64}) [ *].+|(?:oid )?sha2?-?256(?: ?\(.*\) ?= ?|: ?|[ \t]+)([0-9a-f]{8,64})(?:[ \t].*)?)$`)
+
+// withoutChecksumSyntax returns the digits in the output of a checksum tool, and any other text as it is.
+func withoutChecksumSyntax(text string) string {
+	if match := checksumLine().FindStringSubmatch(text); match != nil {
+		return match[1] + match[2]
+	}
+	return text
 }
 
 // searchPullRequest lists the packages that were built for a pull request.
@@ -93,6 +112,7 @@ func (u *UI) searchPullRequest(r request, number string) (*Page, error) {
 func (u *UI) searchPackages(r request, v *searchView, q api.PackagesQuery, filters url.Values) (*Table, error) {
 	t := newPackageTable("packages", "Packages")
 	q.Limit = searchRows
+	t.CursorParam = "matches_before" // if nothing matches, the search may show a file, whose list has the usual parameter
 	packages, err := u.listPackages(r, t, q)
 	if t.hasItems() {
 		v.More = packagesWith(filters)
@@ -147,11 +167,12 @@ func mayBeLog(text string) bool {
 
 var idPunctuation = strings.NewReplacer("-", "", "{", "", "}", "")
 
-// hasID reports whether a text is the complete id of one of the files.
+// hasID reports whether a text is the complete ID or SHA-256 of one of the files.
 func hasID(builds []api.ModuleBuild, text string) bool {
 	text = idPunctuation.Replace(text)
 	return slices.ContainsFunc(builds, func(b api.ModuleBuild) bool {
-		return slices.ContainsFunc(idsOf(b.File), func(id string) bool { return strings.EqualFold(id, text) })
+		ids := append(idsOf(b.File), b.File.SHA256.String())
+		return slices.ContainsFunc(ids, func(id string) bool { return strings.EqualFold(id, text) })
 	})
 }
 
@@ -171,7 +192,7 @@ func (u *UI) searchFiles(r request, words string, first api.FileMatches) (names,
 	if err != nil {
 		return nil, nil, err
 	}
-	t := &Table{ID: "files", Caption: "Files with a matching ID", ExportLast: []string{"Contents", "Releases"},
+	t := &Table{ID: "files", Caption: "Files with a matching ID or SHA-256", ExportLast: []string{"Contents", "Releases"},
 		Columns: []string{"File", "Contents", "Ids", "Package", "State", "Pushed", "Releases", "Also in"}}
 	builds, err := searchList(t.ID, searchRows, func(q api.SearchQuery) ([]api.ModuleBuild, int, error) {
 		page, err := search(q)
@@ -182,7 +203,7 @@ func (u *UI) searchFiles(r request, words string, first api.FileMatches) (names,
 		if err != nil {
 			return nil, nil, err
 		}
-		t.Rows = append(t.Rows, []Cell{text(b.File.Path).withLink(modulePath(b.File.Path)), text(render.Contents(b.File)), idsCell(b.File),
+		t.Rows = append(t.Rows, []Cell{text(b.File.Path).withLink(keyPath(b.File.SHA256.String())), text(render.Contents(b.File)), idsCell(b.File),
 			packageLink(b.Package, b.Product, b.Version), state(b.State), stamp(b.OpenedAt), releases, others})
 	}
 	return names, t, err

@@ -29,6 +29,7 @@ type Table struct {
 	HasExportRows bool   // the page shows the data in another form, so Rows is only filled for an export
 	CSV, JSON     string // addresses of the exports; render sets them
 
+	CursorParam string // replaces the parameter of its pagedList, if another list at the same address uses that
 	First, Next string // addresses of other pages of the list; empty if there are none
 	extent      extent
 }
@@ -91,8 +92,11 @@ func state(s catalog.State) Cell {
 	if mark == "" {
 		mark = "quiet"
 	}
-	return Cell{Text: render.State(s), Data: string(s), Mark: mark}
+	return Cell{Text: cmp.Or(stateNames[s], render.State(s)), Data: string(s), Mark: mark}
 }
+
+// stateNames has the words for the states whose codes a newcomer would not understand.
+var stateNames = map[catalog.State]string{catalog.StateOpen: "unfinished", catalog.StateCommitted: "validating", catalog.StateExpired: "interrupted"}
 
 // withLink returns the cell with a link.
 func (c Cell) withLink(link string) Cell { c.Link = link; return c }
@@ -128,6 +132,7 @@ type column struct {
 
 // displayTitles maps column names to the headings that pages show. Exports keep the column names, because scripts depend on them.
 var displayTitles = map[string]string{
+	"Releases": "Pinned releases", "Versions": "Releases",
 	"Id": "ID", "Ids": "IDs", "Answer": "Response", "Program": "Client", "Programs": "Binaries",
 	"To repair": "Missing replicas", "Deleted now": "Delete now",
 	"Copies": "Replicas", "Text": "Message", "Last": "Last request", "As pushed": "Original size", "Full on": "Expected to be full",

@@ -56,7 +56,8 @@ func (l pagedList[T]) read(r request, t *Table) ([]T, error) {
 		all, err := l.collect("", math.MaxInt, math.MaxInt64)
 		return all.items, err
 	}
-	cursor := r.param(l.param)
+	param := cmp.Or(t.CursorParam, l.param)
+	cursor := r.param(param)
 	page, err := l.collect(cursor, cmp.Or(l.rows, pageRows), searchTime)
 	if err != nil {
 		return nil, err
@@ -66,11 +67,11 @@ func (l pagedList[T]) read(r request, t *Table) ([]T, error) {
 	if cursor != "" {
 		e.skipped, _ = strconv.Atoi(r.param(positionParam))
 		e.skipped = max(e.skipped, 0)
-		t.First = withParams(r.URL, url.Values{l.param: nil, positionParam: nil})
+		t.First = withParams(r.URL, url.Values{param: nil, positionParam: nil}) + t.fragment()
 	}
 	e.total = e.skipped + e.shown
 	if page.next != "" {
-		t.Next = withParams(r.URL, url.Values{l.param: {page.next}, positionParam: {strconv.Itoa(e.total)}})
+		t.Next = withParams(r.URL, url.Values{param: {page.next}, positionParam: {strconv.Itoa(e.total)}}) + t.fragment()
 	}
 	switch {
 	case page.total != nil && (page.next == "" || *page.total > e.total):
@@ -83,6 +84,14 @@ func (l pagedList[T]) read(r request, t *Table) ([]T, error) {
 	}
 	t.extent = e
 	return page.items, nil
+}
+
+// fragment makes the browser scroll to a table that is not the main content of its page, and open the disclosure around it.
+func (t *Table) fragment() string {
+	if t.Untitled {
+		return ""
+	}
+	return "#" + t.ID
 }
 
 // collect joins parts until it has about limit items, or the time is up.

@@ -15,6 +15,10 @@ function newKey() {
   return "web-" + Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(16).padStart(8, "0")).join("");
 }
 
+// unfinished is the package that this page has opened and not committed, as {id, key, slot}. Its release has a gap until it ends.
+let unfinished = null;
+let isSending = false;
+
 onFilesChosen = form.oninput = () => { key = newKey(); };
 
 const text = new TextEncoder();
@@ -73,18 +77,54 @@ async function send(path, body) {
   return callAPI("PUT", "/packages" + path, {body, onProgress, onSent});
 }
 
-// discard removes a package whose files were refused. If that is not allowed, the package expires instead.
-async function discard(id) {
+// abandon discards the unfinished package, even if the page is closing. A push-only token may not do that, so the browser also
+// remembers the package for the next upload with the same fields.
+async function abandon() {
+  if (!unfinished) return;
+  const {id, slot} = unfinished;
+  try {
+    localStorage.setItem(slot, JSON.stringify(unfinished));
+  } catch {} // the browser may forbid storage
+  unfinished = null;
   key = newKey();
-  await call("POST", `/${id}/discard`, {}).catch(() => {});
+  const headers = {"X-Symkeep-Script": "1"};
+  const response = await fetch(`/api/v1/packages/${id}/discard`, {method: "POST", headers, body: "{}", keepalive: true}).catch(() => {});
+  if (response?.ok) takeAbandoned(slot);
 }
 
+// takeAbandoned removes a package from the browser's storage, and returns it.
+function takeAbandoned(slot) {
+  try {
+    const abandoned = JSON.parse(localStorage.getItem(slot));
+    localStorage.removeItem(slot);
+    return abandoned;
+  } catch {
+    return null;
+  }
+}
+
+// chooseKey continues an abandoned package if it is still open and empty.
+async function chooseKey(slot) {
+  if (unfinished?.key === key) return;
+  await abandon();
+  const abandoned = takeAbandoned(slot);
+  const status = abandoned && await call("GET", "/" + abandoned.id).catch(() => null);
+  if (status?.state === "open" && !status.files) key = abandoned.key;
+}
+
+addEventListener("beforeunload", (event) => { if (isSending) event.preventDefault(); });
+addEventListener("pagehide", abandon);
+
 async function upload(chosen) {
-  const open = {idempotency_key: key, product: fields.product.value.trim(), version: fields.version.value.trim(), comment: fields.comment.value.trim()};
+  const about = {product: fields.product.value.trim(), version: fields.version.value.trim(), comment: fields.comment.value.trim()};
   const branch = fields.branch.value.trim();
-  if (branch) open.labels = {branch};
+  if (branch) about.labels = {branch};
+  const slot = "upload " + JSON.stringify(about);
+  await chooseKey(slot);
+  const open = {idempotency_key: key, ...about};
   const {package: id, state, similar_product: similar} = await call("POST", "", open);
   if (state === "open") {
+    unfinished = {id, key: open.idempotency_key, slot};
     // The files of one folder are named FOLDER/PATH, all others upload/PATH.
     const folder = chosen[0].path.split("/")[0];
     const one = chosen.every(({path}) => path.startsWith(folder + "/"));
@@ -96,17 +136,19 @@ async function upload(chosen) {
     } catch (error) {
       const cause = await explainLostUpload(error, chosen);
       const fileHasChanged = cause !== error;
-      if (error.status === 400 || fileHasChanged) await discard(id);
+      if (error.status === 400 || fileHasChanged) await abandon();
       if (cause instanceof NoResponse) await call("POST", "", open); // a node that refuses uploads says why
       throw cause;
     }
     if (added.files === 0) {
-      await discard(id);
+      await abandon();
       throw new Refusal("None of the files can be used by a debugger.\nChoose executables, libraries or debug symbols, such as .pdb, .debug, .sym or .dSYM.");
     }
     const {lacking} = await call("POST", `/${id}/commit`, {files: added.files});
     if (lacking?.length) throw new Refusal("The cluster no longer has some of the files.\nUpload them again.");
   }
+  unfinished = null;
+  isSending = false; // the validation continues without this page
   for (;;) {
     const status = await call("GET", `/${id}?wait=5s`);
     if (status.state !== "committed") break;
@@ -132,12 +174,14 @@ form.addEventListener("submit", async (event) => {
   button.disabled = true;
   sending.hidden = false;
   step.textContent = "Uploading…";
+  isSending = true;
   try {
     await upload(files);
   } catch (error) {
     step.textContent = "";
     showFailure(error, error instanceof NoResponse ? "The next attempt continues the same package." : "");
   }
+  isSending = false;
   sending.hidden = true;
   button.disabled = false;
 });

@@ -107,6 +107,8 @@ func TestInterruptedPushIsGapUntilDiscarded(t *testing.T) {
 		}
 		resp.Body.Close()
 		wantGaps(n, "both are discarded", 0)
+		wantPage(n, "/ui/packages/"+string(archive), "<strong>Discarded.")
+		wantPage(n, "/ui/packages?state=expired", ">discarded<")
 		partstest.WantError(t, "discard a good package", n.API.Discard(t.Context(), good, api.DeleteRequest{}), catalog.ErrConflict)
 	})
 }

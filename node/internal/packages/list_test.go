@@ -58,7 +58,7 @@ func TestWhichReleases(t *testing.T) {
 				t.Errorf("Find(%s) lists no file of a release: %+v", query, a.Found)
 			}
 			wantListed(n, api.PackagesQuery{Contains: a.In.Contains, Pinned: true}, "1.10", "1.9")
-			wantPage(n, "/ui/find?q="+query, "Releases with this file", "app 1.10", "app 1.9", "14 other builds", "contains=")
+			wantPage(n, "/ui/find?q="+query, "Pinned releases with this file", "app 1.10", "app 1.9", "Packages with this file")
 		}
 		many, err := n.API.FindAll(t.Context(), slices.Repeat([]api.FindQuery{{Q: id}}, api.MaxFindQueries))
 		if err != nil {

@@ -68,7 +68,7 @@ func (c client) post(ctx context.Context, r request) error {
 		resp, err := c.roundTrip(ctx, to, r)
 		switch {
 		case err != nil && isConnecting.Load():
-			return fmt.Errorf("%w: %s: %w", errUnreachable, to.Host, err)
+			return errmsg.Errorf(errUnreachable, "%s: %w", to.Host, shortenDialError(err))
 		case err != nil:
 			return fmt.Errorf("%w: %s: %w", ErrDown, to.Host, err)
 		case resp.status/100 == 2 && r.toAPI && strings.HasPrefix(resp.header.Get("Content-Type"), "text/html"):

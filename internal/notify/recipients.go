@@ -3,7 +3,6 @@ package notify
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -23,7 +22,7 @@ var errNoRelay = errmsg.New(nil, remedy.Say("start it with --smtp-url"), "this n
 // settings are retried.
 func (w *Worker) sendMail(ctx context.Context, j job, part delivery) result {
 	if w.Relay == nil {
-		return result{tried: true, err: fmt.Errorf("%w: %w", errUnreachable, errNoRelay)}
+		return result{tried: true, err: errmsg.Errorf(errUnreachable, "%w", errNoRelay)}
 	}
 	m, err := w.message(ctx, j)
 	m.From = j.settings.MailFrom

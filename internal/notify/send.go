@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/textproto"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
+
+	"symkeep/internal/errmsg"
 )
 
 // Time limits of the steps of an SMTP conversation, as RFC 5321 section 4.5.3.2 wants them. Relays use them: some
@@ -34,6 +38,20 @@ var ErrDown = errors.New("not sent")
 
 // errUnreachable is an ErrDown from before the server saw anything of the message, which therefore can't be the cause.
 var errUnreachable = fmt.Errorf("%w", ErrDown)
+
+// shortenDialError returns a failed connection attempt with only its cause as the text, because the caller names the server. It returns other
+// errors unchanged.
+func shortenDialError(err error) error {
+	op, ok := errors.AsType[*net.OpError](err)
+	if !ok || op.Op != "dial" {
+		return err
+	}
+	cause := op.Err
+	if call, ok := errors.AsType[*os.SyscallError](cause); ok {
+		cause = call.Err
+	}
+	return errmsg.Errorf(err, "%v", cause)
+}
 
 // A Refusal is one recipient that the relay did not take.
 type Refusal struct {
@@ -77,7 +95,7 @@ func (r *Relay) deliver(ctx context.Context, m Message, msg *mail.Msg) ([]Refusa
 	defer line.close()
 	conn, err := r.connect(ctx, line)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
+		return nil, errmsg.Errorf(errUnreachable, "%w", shortenDialError(err))
 	}
 	taken, refused, err := r.envelope(conn, m, msg)
 	if err == nil && taken > 0 {

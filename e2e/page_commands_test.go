@@ -53,7 +53,8 @@ func TestPageCommands(t *testing.T) {
 	for _, input := range []string{"core", "perf.data", "crash.dmp", "profile.pb.gz"} { // TestFetchCommands has real ones
 		values[input], values["symbols"] = values["FILE"], t.TempDir()
 	}
-	special := strings.NewReplacer("save FILE", "save BACKUP", "bucket set URL", "bucket set --help")
+	special := strings.NewReplacer("save FILE", "save BACKUP", "--data-dir DIR", "--data-dir "+n.dir, "bucket set URL", "bucket set --help",
+		"debug core.1234", "debug --help", "debug -- gdb ./app", "debug --help") // these would start a debugger
 	ownLogin := "SYMKEEP_CONFIG_DIR=" + t.TempDir() // one of the commands is `symkeep login`
 	for _, line := range slices.Compact(commands) {
 		args := strings.Fields(special.Replace(line))
@@ -62,10 +63,14 @@ func TestPageCommands(t *testing.T) {
 				args[i] = value
 			}
 		}
-		if !slices.Contains(args, "--server") {
-			args = append(args, "--server", n.url())
+		switch {
+		case slices.Contains(args, "--data-dir"): // it needs neither a server nor a token
+		case slices.Contains(args, "--server"):
+			args = append(args, "--token-file", token)
+		default:
+			args = append(args, "--server", n.url(), "--token-file", token)
 		}
-		r := command(t, "env", slices.Concat([]string{ownLogin, bin}, args, []string{"--token-file", token})...)
+		r := command(t, "env", slices.Concat([]string{ownLogin, bin}, args)...)
 		onlyPlan := r.code == 2 && strings.Contains(r.stderr, "--yes")
 		if r.code != 0 && !onlyPlan {
 			t.Errorf("symkeep %s = exit %d: %s", line, r.code, r.stderr)

@@ -19,7 +19,7 @@ func TestAuditPage(t *testing.T) {
 	page.Entries = append(page.Entries, audit.Entry{Time: at, Action: "POST /api/v1/packages/*/delete", Object: string(pageID), Outcome: audit.Done, Origin: catalog.Origin{User: "Ann" + evil}})
 	f.answers["GET /api/v1/cluster/audit"] = page
 	cursor := "before=" + url.QueryEscape("2026-05-17T00:00:00.000000001Z")
-	wantPage(t, f.visit("GET", "/ui/audit"), 200, "entries of n3 are not listed: dead", "pushed a package", "1–50 of 51", cursor, "!deleted a package")
+	wantPage(t, f.visit("GET", "/ui/audit"), 200, "entries of 1 node could not be read", "Node n3: dead", "pushed a package", "1–50 of 51", cursor, "!deleted a package")
 	if f.wasAsked("GET /api/v1/packages/") {
 		t.Error("the first page has looked up a package of the second")
 	}

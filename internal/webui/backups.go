@@ -8,6 +8,7 @@ import (
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/render/remedy"
 )
 
 const backupsPath = "/ui/backups"
@@ -34,6 +35,8 @@ type backupsView struct {
 	Location  *api.BucketStatus // nil if the cluster has none
 	Saved     time.Time         // of the last complete `symkeep backup save`
 	HasLeader bool
+
+	IsUnconfigured bool // the cluster has never had any kind of backup, and has not tried to make one
 }
 
 func (u *UI) backups(r request) (*Page, error) {
@@ -42,12 +45,12 @@ func (u *UI) backups(r request) (*Page, error) {
 		return nil, err
 	}
 	v := backupsView{backupView: newBackupView(st), Location: st.Bucket, Saved: st.FolderBackup.Completed, HasLeader: st.Leader != ""}
+	allHaveAnswered := !slices.ContainsFunc(st.Nodes, func(n api.NodeStatus) bool { return !n.Running() })
+	v.IsUnconfigured = st.Bucket == nil && st.FolderBackup.Begun.IsZero() && v.Saved.IsZero() && !v.Failing && allHaveAnswered
+	if st.Bucket != nil && !v.HasLeader {
+		v.Problems = append(v.Problems, "No backups are made while the cluster has no leader.\n"+sentence(remedy.StartMajority.With().Page()))
+	}
 	return &Page{Title: "Backups", Template: "backups", Content: v, Live: 5}, nil
-}
-
-// IsUnconfigured reports whether the cluster has never had any kind of backup, and has not tried to make one.
-func (v backupsView) IsUnconfigured() bool {
-	return v.Location == nil && v.Saved.IsZero() && !v.Failing
 }
 
 // InDoubt reports whether the backup location may no longer contain what the cluster has stored there.

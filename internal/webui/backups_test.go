@@ -44,9 +44,17 @@ func TestBackupsPage(t *testing.T) {
 	wantPage(t, f.visit("GET", backupsPath), 200, "All files: verified", "3 days ago", "Daily sample: 2 files", "2 hours ago")
 }
 
+func TestBackupsPageWithoutLeader(t *testing.T) {
+	st := backedUp()
+	st.Leader = ""
+	wantPage(t, apiWithStatus(catalog.RoleOperator, st).visit("GET", backupsPath), 200, "has no leader", "!message good", "!Verify now")
+}
+
 func TestBackupsPageWithoutLocation(t *testing.T) {
 	st := api.ClusterStatus{ClusterID: "c", Healthy: true}
 	wantPage(t, apiWithStatus(catalog.RoleOperator, st).visit("GET", backupsPath), 200, "is not backed up", "Set up backups", "!How to restore", "!message good")
+	st.Nodes = []api.NodeStatus{{State: "dead"}}
+	wantPage(t, apiWithStatus(catalog.RoleOperator, st).visit("GET", backupsPath), 200, "may have a more recent record", "!is not backed up")
 	st.FolderBackup.Completed = time.Now().Add(-time.Hour)
 	wantPage(t, apiWithStatus(catalog.RoleOperator, st).visit("GET", backupsPath), 200, "message good", "saved 1h", "backup restore FILE")
 }

@@ -83,7 +83,7 @@ func nextSteps(st api.ClusterStatus, down []api.NodeStatus) (steps []string) {
 			names = append(names, n.Name)
 		}
 		return []string{
-			"Start " + strings.Join(names, " or ") + ". Pushes resume as soon as a majority of the voting nodes is running. Nothing is lost as long as the disks are intact.",
+			"Start " + strings.Join(names, " or ") + ". Pushes resume as soon as a majority of the voters is running. Nothing is lost as long as the disks are intact.",
 			"If the nodes are already running, `symkeep cluster check` shows which nodes cannot reach each other.",
 			"If most disks are permanently lost, `symkeep cluster recover --help` explains how to continue with the remaining nodes.",
 		}
@@ -143,11 +143,11 @@ func nodeState(n api.NodeStatus) Cell {
 	case n.State == "dead" && n.Maintenance == 0:
 		c.Mark = "bad"
 	}
-	if n.State == "suspect" {
-		c.Text, c.Data = "not responding", n.State
-	}
 	if !n.Running() && n.LastContact >= 0 {
 		c.Note = "last seen " + render.Duration(time.Duration(n.LastContact)*time.Millisecond) + " ago"
+	}
+	if n.State == "suspect" {
+		c.Note = strings.TrimSuffix("not responding, "+c.Note, ", ")
 	}
 	if n.Maintenance > 0 {
 		c.Note = "maintenance"

@@ -71,7 +71,7 @@ func TestBucketOnPages(t *testing.T) {
 		{api.BucketStatus{Bucket: done, Space: &api.BackupSpace{Low: true}}, []string{"running out of space"}},
 	} {
 		f := wellAPI()
-		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Healthy: true, Bucket: &tt.bucket}
+		f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Leader: "n1", Healthy: true, Bucket: &tt.bucket}
 		for _, page := range []string{Root, backupsPath} {
 			wantPage(t, f.visit("GET", page), 200, append(tt.want, "!No backup has been recorded")...)
 		}

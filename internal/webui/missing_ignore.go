@@ -30,7 +30,7 @@ func ignoreCell(r request, m api.MissingSymbol, ignored []string) Cell {
 }
 
 func ignoreButton(text, pattern string) Cell {
-	return Cell{Tags: []Cell{{Button: &Button{Text: text, Form: "ignore-row", Name: "add", Value: pattern}}}}
+	return Cell{Button: &Button{Text: text, Form: "ignore-row", Name: "add", Value: pattern}}
 }
 
 // ignoreModules changes which symbols the page omits. It leads back to the list with the same filters. It only adds or removes

@@ -158,7 +158,7 @@ func (t *Table) show(column string) {
 
 // Empty reports whether the cell shows nothing.
 func (c Cell) Empty() bool {
-	return c.Text == "" && c.Note == "" && len(c.Links)+len(c.Tags) == 0 && c.Time.IsZero()
+	return c.Text == "" && c.Note == "" && len(c.Links)+len(c.Tags) == 0 && c.Time.IsZero() && c.Button == nil
 }
 
 // Long reports whether the cell needs the whole width of a phone.

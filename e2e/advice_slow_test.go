@@ -126,7 +126,7 @@ func crashInVendorLibrary(u *adviceUser) {
 	core := dumpCore(u.T, app, "null")
 	u.push(0, "--product till --version 1 out")
 	page, hasGap := u.crashPage(core)
-	const onPage = "accept the gap on the page of its version"
+	const onPage = "accept the gap on the page of its release"
 	if !hasGap || !strings.Contains(page, onPage) {
 		u.Errorf("without a waiver, the page has no gap (%t) or the advice is missing:\n%s", hasGap, page)
 	}

@@ -148,7 +148,7 @@ func TestFindExplains(t *testing.T) {
 	e.want(t, "http://127.0.0.1:8480/"+debug, api.AnswerServed, "package "+whole, "")
 
 	for _, k := range find(t, e.nodes[1], 1, filepath.Join(e.dir, "other/app")) {
-		if k.Answer != api.AnswerNeverSeen || len(k.Near) == 0 || k.Near[0].Relation != api.OtherID || !strings.Contains(k.Next, "a different build") {
+		if k.Answer != api.AnswerNeverSeen || len(k.Near) == 0 || k.Near[0].Relation != api.OtherID || !strings.Contains(k.Text, "a different build") {
 			t.Errorf("find other/app = %+v, want the known build of app near", k)
 		}
 	}

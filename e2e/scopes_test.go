@@ -209,7 +209,9 @@ func TestScopes(t *testing.T) {
 		for _, q := range scopeRequests(dir, packages) {
 			q.answer(t, whole, "") // fills the caches
 			token := ""
-			if strings.HasPrefix(q.path, "/ui/") || q.path == "/api/v1/whoami" { // these show the token
+			showsToken := strings.HasPrefix(q.path, "/ui/") || q.path == "/api/v1/whoami"
+			mentionsScope := strings.HasPrefix(q.path, "/api/v1/find") || strings.HasPrefix(q.path, "/api/v1/symbolicate")
+			if showsToken || mentionsScope {
 				token = twin
 			}
 			got, want := rename(q.answer(t, whole, limited)), scopeRequest{rename(q.path), rename(q.body)}.answer(t, part, token)

@@ -77,7 +77,7 @@ func (k coreContest) crash(ctx context.Context) (served string, _ error) {
 func (k coreContest) backtrace(ctx context.Context, where, ours, theirs string) error {
 	// This gdb downloads missing libraries, but not the program.
 	const openWithGDB = `id=$(DEBUGINFOD_URLS= eu-unstrip -n --core "$0" | sed -n '/python3.11d$/s/^[^ ]* \([0-9a-f]*\)@.*/\1/p')
-exec gdb -nx -batch -iex 'set debug-file-directory /nonexistent' -iex 'set debuginfod enabled on' -ex bt "$(debuginfod-find executable "$id")" "$0"`
+exec gdb -nx -batch -iex 'set debuginfod enabled on' -ex bt "$(debuginfod-find executable "$id")" "$0"`
 	return k.compare(ctx, "from a core dump with 50 modules to gdb's backtrace, "+where, "gdb", func() (*exec.Cmd, error) {
 		cmd := k.node.client(ctx, "debug", "--server", ours, "--with", "gdb", k.core, "--", "-batch", "-ex", "bt")
 		cmd.Env = append(cmd.Env, "XDG_CACHE_HOME="+k.cache, "DEBUGINFOD_URLS=")

@@ -32,13 +32,39 @@ func (d *dumpDownload) fetchOwnSources(ctx context.Context, onDemand bool) (useT
 			maps.DeleteFunc(m.named, func(source string, _ bool) bool { return !wanted[source] })
 		}
 	}
-	if err := d.fetchAllSources(ctx, d.in); err != nil {
-		return false, err
+	if !onDemand || d.mayHaveSources(ctx, own) {
+		if err := d.fetchAllSources(ctx, d.in); err != nil {
+			return false, err
+		}
 	}
-	askedForUnit := slices.ContainsFunc(own, func(m *module) bool { return len(m.units) > 0 })
+	askedForUnit := slices.ContainsFunc(own, func(m *module) bool { return slices.Contains(slices.Collect(maps.Values(m.named)), true) })
 	gotAny := slices.ContainsFunc(own, func(m *module) bool { return len(m.sources) > 0 })
 	tree := d.folder.path(path.Join(d.dump.byName(), sourceExt))
 	return gotAny || onDemand && !askedForUnit, os.MkdirAll(tree, 0o777)
+}
+
+// mayHaveSources saves thousands of misses if nobody has pushed the sources, and many modules name the same headers. It downloads each
+// path for only one module, and returns false if the server has none of them.
+func (f *fetcher) mayHaveSources(ctx context.Context, modules []*module) bool {
+	var targets []target
+	seen, repeated := map[string]bool{}, 0
+	for _, m := range modules {
+		for source := range m.named {
+			if seen[source] {
+				repeated++
+				continue
+			}
+			seen[source] = true
+			k := symid.SourceKey(symid.BuildID(m.debugKey().ID), source)
+			targets = appendTarget(targets, k, route(k))
+		}
+	}
+	if repeated < sourceLanes { // they cost only one round trip
+		return true
+	}
+	probe := &module{Sources: new(sourceCount)}
+	err := f.downloadSources(ctx, probe, targets)
+	return err != nil || len(probe.sources) > 0 || len(probe.Missing) > 0 // the caller meets errors again, and reports them
 }
 
 // probesPerModule is how many of a module's source files are enough to tell whether the server has any.

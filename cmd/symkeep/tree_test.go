@@ -48,7 +48,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 		if c.Args == nil {
 			t.Errorf("%s: the number of arguments is not checked", c.CommandPath())
 		}
-		if c.Flags().Lookup("json") == nil && !slices.Contains([]string{"node", "version", "dsym-for-uuid"}, c.Name()) {
+		if c.Flags().Lookup("json") == nil && !slices.Contains([]string{"node", "version", "dsym-for-uuid", "debug"}, c.Name()) {
 			t.Errorf("%s: has no --json", c.CommandPath())
 		}
 		for line := range strings.Lines(c.Long) {

@@ -36,16 +36,17 @@ func DebugCommand(env ops.Env, lookup func(string) (string, bool)) *cobra.Comman
 		Use:   "debug [DUMP] [-- COMMAND...]",
 		Short: "open a crash dump, or run a debugger, with symbols and sources",
 		Long: "Connect a debugger to the server. After `symkeep login`, it needs no settings, token or certificate.\n\n" +
-			"With a core dump or minidump, download its binaries and debug files, and open it in the debugger that\n" +
-			"fits and is installed: gdb, lldb, Delve for Go programs, cdb or WinDbg. Arguments after -- go to the\n" +
-			"debugger. The files are cached, so the same dump opens again without a server.\n\n" +
-			"With only a command after --, run it with DEBUGINFOD_URLS, _NT_SYMBOL_PATH and SRCSRV_INI_FILE pointing\n" +
-			"at a relay on this machine. The relay forwards downloads with your login until the command exits.\n\n" +
-			"Without arguments, run the relay until you press Ctrl-C, and print the settings for it. They stay the\n" +
-			"same, so you can save them in an IDE. Use this form for programs that are already running, and for\n" +
-			"launchers that return at once, such as code, devenv and windbgx.\n\n" +
-			"When the debugger exits, a few lines say which of your own files were missing or refused, and why. The\n" +
-			"exit status is the debugger's.",
+			"With a core dump or minidump, download its binaries and debug files, and open it in the debugger\n" +
+			"that fits and is installed: gdb, lldb, Delve for Go programs, cdb or WinDbg. Arguments after -- go\n" +
+			"to the debugger. The files are cached, so the same dump opens again without a server.\n\n" +
+			"With only a command after --, run it with DEBUGINFOD_URLS, _NT_SYMBOL_PATH and SRCSRV_INI_FILE\n" +
+			"pointing at a relay on this machine. The relay forwards downloads with your login until the command\n" +
+			"exits.\n\n" +
+			"Without arguments, run the relay until you press Ctrl-C, and print the settings for it. They stay\n" +
+			"the same, so you can save them in an IDE. Use this form for programs that are already running, and\n" +
+			"for launchers that return at once, such as code, devenv and windbgx.\n\n" +
+			"When the debugger exits, a few lines say which of your own files were missing or refused, and why.\n" +
+			"The exit status is the debugger's.",
 		Example: "  symkeep debug core.1234\n" +
 			"  symkeep debug core.1234 --with lldb --sysroot image.tar\n" +
 			"  symkeep debug core.1234 -- -batch -ex bt\n" +

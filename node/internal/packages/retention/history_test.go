@@ -266,6 +266,11 @@ func (h *history) record(id catalog.PackageID, files []file) {
 	if len(lists.Lists) > 0 {
 		h.c.Apply(lists)
 	}
+	if !h.c.FSM.Raised() { // as the validator does
+		for i := range report.Files {
+			report.Files[i].SourceSearch = catalog.SourceSearch{}
+		}
+	}
 	h.c.Apply(raftfsm.AddKeys{Package: id, Token: lists.Token, Reports: report.Files})
 	if h.beforeVerdict != nil {
 		h.beforeVerdict()

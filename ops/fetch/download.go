@@ -106,12 +106,23 @@ func openBody(resp *http.Response, body io.Reader, have int64) (_ io.Reader, fro
 	case "gzip":
 		body, err = gzip.NewReader(body)
 	case "zstd": // with a concurrency of 1, the decoder starts no goroutine and needs no Close
-		body, err = zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxZstdWindow))
+		body, err = zstd.NewReader(zstdBody{body}, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxZstdWindow))
 	}
 	if err != nil {
 		return nil, 0, api.BrokenDownload(err)
 	}
 	return api.Download{Body: body}, from, nil
+}
+
+// A zstdBody hides io.ErrUnexpectedEOF from the decoder, which would take it for the end of the file if it came between two frames.
+type zstdBody struct{ io.Reader }
+
+func (b zstdBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = errors.New("the connection ended early")
+	}
+	return n, err
 }
 
 // recordProgress updates the high-water mark of the download and reports whether it grew. The mark may be reset once, so that

@@ -3,13 +3,19 @@ package fetch
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
+	"symkeep/internal/catalog"
 	"symkeep/ops"
 )
 
@@ -89,5 +95,20 @@ func TestTwoRunsShareNoPart(t *testing.T) {
 		}
 		defer p.close()
 		names[p.Name()] = true
+	}
+}
+
+// TestZstdCutBetweenFrames expects an error even if there is no digest that would reveal the loss.
+func TestZstdCutBetweenFrames(t *testing.T) {
+	resp := &http.Response{Header: http.Header{"Content-Encoding": {"zstd"}}}
+	frames := zstd.EncodeTo(zstd.EncodeTo(nil, []byte("first ")), []byte("second"))
+	for end, want := range map[error]error{io.EOF: nil, io.ErrUnexpectedEOF: catalog.ErrUnavailable} {
+		body, _, err := openBody(resp, io.MultiReader(bytes.NewReader(frames), iotest.ErrReader(end)), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := io.ReadAll(body); string(got) != "first second" || !errors.Is(err, want) {
+			t.Errorf("a body that ends with %v = %q, %v, want both frames and %v", end, got, err, want)
+		}
 	}
 }

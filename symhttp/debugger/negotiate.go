@@ -18,7 +18,9 @@ func acceptedEncodings(rc *fasthttp.RequestCtx, l symid.Lookup) deliver.Form {
 	if accepts(offered, "gzip", "x-gzip") {
 		form |= deliver.Gzip
 	}
-	if fromDebuginfod(l) && accepts(offered, "zstd") && readsAllFrames(rc.UserAgent(), offered) {
+	isOwnClient := bytes.HasSuffix(rc.UserAgent(), []byte("symkeep")) // it also exports releases through the API
+	mayGetZstd := isOwnClient || fromDebuginfod(l) && readsAllFrames(rc.UserAgent(), offered)
+	if mayGetZstd && accepts(offered, "zstd") {
 		form |= deliver.Zstd
 	}
 	return form
@@ -31,7 +33,7 @@ func readsAllFrames(agent []byte, offered string) bool {
 	if len(agent) == 0 {
 		return offered == "deflate, gzip, br, zstd" || offered == "deflate, gzip, zstd"
 	}
-	return bytes.Contains(agent, []byte("elfutils/")) || bytes.HasPrefix(agent, []byte("curl/")) || bytes.HasSuffix(agent, []byte("symkeep"))
+	return bytes.Contains(agent, []byte("elfutils/")) || bytes.HasPrefix(agent, []byte("curl/"))
 }
 
 // accepts reports whether an Accept-Encoding header (RFC 9110 section 12.5.3)

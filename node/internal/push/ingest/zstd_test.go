@@ -152,6 +152,7 @@ func TestServeZstdBlob(t *testing.T) {
 	f, lookup := partstest.LargeELF(t, "tiny.debug", 1, largeSize)
 	id := n.Push("a", f)
 	ssqp := "/_.debug/elf-buildid-sym-" + lookup[len("/buildid/"):len(lookup)-len("/debuginfo")] + "/_.debug"
+	exported := "/api/v1/packages/" + string(id) + "/files/0"
 	const libcurl, elfutils = "deflate, gzip, br, zstd", "elfutils/0.188,Linux/x86_64,debian/12"
 	for _, tt := range []struct {
 		agent, offered, path, ranged, want string
@@ -165,6 +166,8 @@ func TestServeZstdBlob(t *testing.T) {
 		{agent: elfutils, offered: "deflate, gzip"},
 		{agent: elfutils, offered: "gzip, zstd;q=0"},
 		{agent: elfutils, offered: libcurl, path: ssqp},
+		{agent: "curl/7.88.1", offered: libcurl, path: exported},
+		{agent: "Go-http-client/1.1 symkeep", offered: "gzip, zstd", path: exported, want: "zstd"},
 		{agent: elfutils, offered: libcurl, ranged: "bytes=1048570-"},
 	} {
 		header := http.Header{"User-Agent": {tt.agent}, "Accept-Encoding": {tt.offered}}

@@ -16,11 +16,6 @@ import (
 	"symkeep/internal/catalog"
 )
 
-// copyOf returns the path of a node's copy of the blob with that SHA-256.
-func (n *node) copyOf(sha256 string) string {
-	return filepath.Join(n.dir, "blobs", sha256[:2], sha256[2:4], sha256)
-}
-
 // flipBit changes one random bit of a file and leaves its modification time, as a
 // disk does.
 func flipBit(t testing.TB, path string) {

@@ -135,3 +135,43 @@ func TestNginxFetchesOneCopyPerForm(t *testing.T) {
 		t.Errorf("the node has sent %.0f bytes, want %d and %d", total, len(want), len(gzipped))
 	}
 }
+
+// TestNginxKeepsZstdApart expects that a cached zstd response reaches only the clients that a node would send it to.
+func TestNginxKeepsZstdApart(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, 1, nil, openToProxies).nodes[0]
+	url, _ := startNginx(t, []*node{n, n, n}, nil, "add_header X-Cache $upstream_cache_status;")
+	p := makePaddedProgram(t, "nginx")
+	mustPush(t, url, "nginx", p.path)
+	want, _ := os.ReadFile(p.path)
+	if got, out := p.download(t, url, gdb(t, p.stripped)...); got != cachedExact {
+		t.Fatalf("gdb has cached %s:\n%s", got, out)
+	}
+	for _, tt := range []struct{ agent, offered, encoding, cache string }{
+		{"curl/8.0", "gzip, zstd", "zstd", "HIT"},
+		{"Python/3.13 aiohttp/3.13.0", "gzip, deflate, zstd", "", "MISS"},
+		{"", "gzip, br, zstd, deflate", "", "HIT"},
+		{"elfutils/0.188,Linux/x86_64,debian/12", "deflate, gzip", "", "HIT"},
+		{"curl/8.0", "gzip, zstd;q=0", "", "HIT"},
+		{"", "deflate, gzip, br, zstd", "zstd", "HIT"},
+		{"Go-http-client/1.1 symkeep", "gzip, zstd", "zstd", "HIT"},
+	} {
+		flags := []string{"--compressed", "-H", "User-Agent: " + tt.agent, "-H", "Accept-Encoding: " + tt.offered}
+		cached, direct := curl(t, url+p.route(), flags...), curl(t, n.url()+p.route(), flags...)
+		for _, got := range []answer{cached, direct} {
+			if got.header.Get("Content-Encoding") != tt.encoding || got.header.Get("Content-Length") == "" || !bytes.Equal(got.body, want) {
+				t.Errorf("%+v: %d bytes with the headers %v", tt, len(got.body), got.header)
+			}
+		}
+		if got := cached.header.Get("X-Cache"); got != tt.cache {
+			t.Errorf("%+v: cache status %s", tt, got)
+		}
+	}
+	curl(t, url+p.route(), "--compressed", "-H", "Range: bytes=5-").want(t, "a resumed download", http.StatusPartialContent, want[5:])
+
+	sent := filepath.Join(t.TempDir(), "response.zst")
+	os.WriteFile(sent, curl(t, url+p.route(), "-H", "Accept-Encoding: gzip, zstd").body, 0o644)
+	if output(t, need(t, "zstd"), "--decompress", "--stdout", sent) != string(want) {
+		t.Error("zstd decodes the response to other bytes")
+	}
+}

@@ -135,6 +135,11 @@ func keysOf(t testing.TB, results ...api.Result) map[string]string {
 	return keys
 }
 
+// copyOf returns the path of a node's copy of the blob with that SHA-256.
+func (n *node) copyOf(sha256 string) string {
+	return filepath.Join(n.dir, "blobs", sha256[:2], sha256[2:4], sha256)
+}
+
 // singleUse reuses no connection, so net/http repeats no request.
 var singleUse = &http.Transport{DisableKeepAlives: true, DisableCompression: true}
 

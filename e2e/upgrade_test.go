@@ -192,7 +192,31 @@ func pushWithBoth(t *testing.T, old string, nodes ...*node) {
 				t.Fatalf("%s push to %s: exit status %d, want 0 and nothing sent raw\n%s", program, n.name, r.code, r.stderr+r.stdout)
 			}
 			checkServed(t, keysOf(t, good(t, r)), nodes...)
+			pushLargeELF(t, program, n, nodes)
 		}
+	}
+}
+
+// pushLargeELF expects that nodes store a large ELF file as zstd only after the raise, and that all of them serve it.
+func pushLargeELF(t *testing.T, program string, to *node, nodes []*node) {
+	t.Helper()
+	dir := t.TempDir()
+	file := makeELF(t, dir, "large"+filepath.Base(dir), 3<<19)
+	r := command(t, program, "push", "--json", "--server", to.url(), "--product", "both", "--version", "1", file.path)
+	if r.code != 0 || strings.Contains(r.stdout, string(agent.EventSentRaw)) {
+		t.Fatalf("%s push to %s: exit status %d, want 0 and nothing sent raw\n%s", program, to.name, r.code, r.stderr+r.stdout)
+	}
+	checkServed(t, keysOf(t, good(t, r)), nodes...)
+	st, err := to.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "MSCF"
+	if st.Feature == raftfsm.MaxFeature && program == bin {
+		want = "\x28\xb5\x2f\xfd"
+	}
+	if stored, err := os.ReadFile(to.copyOf(hashFile(t, file.path))); !strings.HasPrefix(string(stored), want) {
+		t.Errorf("%s push to %s at level %d: the replica starts with %.4q, want %q: %v", program, to.name, st.Feature, stored, want, err)
 	}
 }
 

@@ -5,11 +5,13 @@ package main
 import (
 	"bytes"
 	"crypto/sha256"
+	_ "embed"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 )
 
-// A file is one Breakpad file that follows from its seed alone. Its bytes are made
+// A file is one Breakpad or ELF file that follows from its seed alone. Its bytes are made
 // again whenever they are needed, so that an hour of pushes fits into memory.
 type file struct {
 	name  string // of the module, unique unless two files are meant to conflict
@@ -17,6 +19,7 @@ type file struct {
 	seed  uint64
 	lines int
 	bad   bool // no validator may accept it
+	elf   bool // the lines pad an ELF file, whose build ID is id
 
 	size int64
 	sum  [32]byte
@@ -34,6 +37,27 @@ func newFile(r *rand.Rand) *file {
 		f.lines = 130_000 + r.IntN(60_000)
 	}
 	return f.weigh()
+}
+
+// newELF draws an ELF file that is large enough to be stored as zstd.
+func newELF(r *rand.Rand) *file {
+	id := fmt.Sprintf("%016x%016x%08x", r.Uint64(), r.Uint64(), r.Uint32())
+	f := &file{name: "lib" + id[:12], id: id, seed: r.Uint64(), lines: 45_000 + r.IntN(100_000), elf: true}
+	return f.weigh()
+}
+
+// tinyELF is a copy of internal/symfile/elf/testdata/tiny.debug.
+//
+//go:embed testdata/tiny.debug
+var tinyELF []byte
+
+// elfWithID returns tinyELF with another build ID of 20 bytes.
+func elfWithID(id string) []byte {
+	const noteStart = "\x14\x00\x00\x00\x03\x00\x00\x00GNU\x00"
+	b := bytes.Clone(tinyELF)
+	at := bytes.Index(b, []byte(noteStart)) + len(noteStart)
+	_, _ = hex.Decode(b[at:], []byte(id)) // newELF has written it
+	return b
 }
 
 // twist returns a file with the key of f and other bytes of equal worth.
@@ -60,7 +84,11 @@ func (f *file) weigh() *file {
 func (f *file) bytes() []byte {
 	r := rand.New(rand.NewPCG(f.seed, 1))
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "MODULE Linux x86_64 %s %s\nFILE 0 %s.c\nFUNC 1000 10 0 main\n1000 10 1 0\n", f.id, f.name, f.name)
+	if f.elf {
+		b.Write(elfWithID(f.id))
+	} else {
+		fmt.Fprintf(&b, "MODULE Linux x86_64 %s %s\nFILE 0 %s.c\nFUNC 1000 10 0 main\n1000 10 1 0\n", f.id, f.name, f.name)
+	}
 	for i := range f.lines {
 		fmt.Fprintf(&b, "PUBLIC %x 0 f%08x_%x\n", 0x2000+16*i, r.Uint32(), i)
 	}
@@ -71,10 +99,20 @@ func (f *file) bytes() []byte {
 }
 
 // base is the name of the file in its package.
-func (f *file) base() string { return f.name + ".sym" }
+func (f *file) base() string {
+	if f.elf {
+		return f.name + ".debug"
+	}
+	return f.name + ".sym"
+}
 
 // path is what a debugger asks for.
-func (f *file) path() string { return "/" + f.name + "/" + f.id + "/" + f.base() }
+func (f *file) path() string {
+	if f.elf {
+		return "/buildid/" + f.id + "/debuginfo"
+	}
+	return "/" + f.name + "/" + f.id + "/" + f.base()
+}
 
 // packedPath is what a debugger asks for that wants the cabinet.
 func (f *file) packedPath() string { return "/" + f.name + "/" + f.id + "/" + f.name + ".sy_" }

@@ -15,6 +15,9 @@ func (c *client) draw() *pkg {
 	for range n {
 		p.files = append(p.files, newFile(c.random))
 	}
+	if c.random.IntN(8) == 0 { // never the first file, in which clients crash
+		p.files = append(p.files, newELF(c.random))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch c.random.IntN(10) {

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // A mode is how a debugger asks.
@@ -19,7 +21,7 @@ type mode int
 
 const (
 	modeWhole mode = iota
-	modeGzip
+	modeGzip       // or zstd
 	modeCabinet
 	modeHead
 	modeRange
@@ -47,7 +49,8 @@ func (q query) request(ctx context.Context, base string) (*http.Request, error) 
 	}
 	switch q.mode {
 	case modeGzip:
-		req.Header.Set("Accept-Encoding", "gzip")
+		req.Header.Set("Accept-Encoding", "gzip, zstd")
+		req.Header.Set("User-Agent", "curl/8")
 	case modeRange:
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", q.from, q.to))
 	}
@@ -57,6 +60,9 @@ func (q query) request(ctx context.Context, base string) (*http.Request, error) 
 // read asks one node and judges the answer. A connection that breaks or hangs is
 // none: debuggers ask again. It returns the status, 0 when there was none.
 func (c *client) read(ctx context.Context, web *http.Client, base string, q query, why string) int {
+	if q.file.elf && q.mode == modeCabinet { // debuginfod has no cabinets
+		q.mode = modeGzip
+	}
 	req, err := q.request(ctx, base)
 	if err != nil {
 		c.tally.bug("the harness cannot ask %s: %v", base, err)
@@ -75,6 +81,9 @@ func (c *client) read(ctx context.Context, web *http.Client, base string, q quer
 		return 0
 	}
 	c.tally.count("reads", strconv.Itoa(resp.StatusCode))
+	if encoding := resp.Header.Get("Content-Encoding"); encoding != "" {
+		c.tally.count("encodings", encoding)
+	}
 	if fault := c.ledger.judge(q, resp, body, c.history.since(call)); fault != nil {
 		c.tally.bug("%s: %s %s %s: %v", why, req.Method, req.URL, req.Header.Get("Range"), fault)
 	}
@@ -130,20 +139,30 @@ func (q query) compareWith(resp *http.Response, body []byte, f *file) error {
 		}
 		body = raw
 	case modeGzip:
-		if resp.Header.Get("Content-Encoding") == "gzip" {
-			z, err := gzip.NewReader(bytes.NewReader(body))
-			if err != nil {
-				return err
-			}
-			if body, err = io.ReadAll(z); err != nil {
-				return err
-			}
+		raw, err := decode(resp.Header.Get("Content-Encoding"), body)
+		if err != nil {
+			return err
 		}
+		body = raw
 	}
 	if sum := sha256.Sum256(body); sum != f.sum {
 		return fmt.Errorf("%d bytes with sha256 %x, wanted %d with %x", len(body), sum, f.size, f.sum)
 	}
 	return nil
+}
+
+func decode(encoding string, body []byte) ([]byte, error) {
+	switch encoding {
+	case "zstd":
+		return zstd.DecodeTo(nil, body)
+	case "gzip":
+		z, err := gzip.NewReader(bytes.NewReader(body))
+		if err != nil {
+			return nil, err
+		}
+		return io.ReadAll(z)
+	}
+	return body, nil
 }
 
 func (q query) compareRange(resp *http.Response, body []byte, f *file) error {

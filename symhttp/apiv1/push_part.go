@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip, if the file is sent in parts; the response then contains the node, offset and stored fields")
+	partParam = openapi.InHeader[string](api.HeaderUploadPart, "raw, mszip or zstd, if the file is sent in parts; the response then contains the node, offset and stored fields")
 	nodeParam = openapi.InHeader[string](api.HeaderUploadNode, "ID of the node that collects the parts")
 
 	encodingParam = openapi.InHeader[string](api.HeaderUploadPart, "raw or mszip; the body contains each file's SHA-256, the length of its encoded content as 4 big-endian bytes, and that content")

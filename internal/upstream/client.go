@@ -201,7 +201,7 @@ func (c *Client) send(ctx context.Context, to *url.URL, r Request) (*http.Respon
 	}
 	req.Header.Set("User-Agent", c.env.UserAgent)
 	req.Header.Set("Accept-Encoding", "gzip")
-	if strings.Contains(to.Path, "/buildid/") { // where another site sends large ELF files as zstd
+	if c.upstream.Own || strings.Contains(to.Path, "/buildid/") { // another site sends large ELF files as zstd
 		req.Header.Set("Accept-Encoding", "gzip, zstd")
 	}
 	req.Header.Set("X-TFS-FedAuthRedirect", "Suppress") // Azure DevOps then answers a bad login with 401, and not with a page

@@ -77,7 +77,9 @@ func TestCrashPage(t *testing.T) {
 		t.Errorf("request after the choice of a build = %s, want its version and return addresses", got)
 	}
 	f.answers["GET /api/v1/packages"] = api.PackagesPage{}
-	wantPage(t, f.visit("GET", findPath+"?q=lib%2B0x20"), 200, "</h1>", "!Stack traces from", "outer")
+	for _, frames := range []string{"lib%2B0x20", "0x60000000", "0x0000000060000000", "0x400+0x70000000"} {
+		wantPage(t, f.visit("GET", findPath+"?q="+frames), 200, "</h1>", "!Stack traces from", "outer")
+	}
 }
 
 // TestDoubtsOnPage expects every doubt of an answer on the page, and a field for a module whose name is unknown.

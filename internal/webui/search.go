@@ -162,7 +162,8 @@ func isWord(text string) bool {
 
 // mayBeLog reports whether a text may be a line of a debugger's log or of a stack. A text with only one slash is more likely a branch.
 func mayBeLog(text string) bool {
-	return strings.ContainsAny(text, `\:`) || strings.Count(text, "/") > 1 || strings.Contains(text, "+0x")
+	hasAddress := strings.Contains(text, "+0x") || strings.HasPrefix(strings.ToLower(text), "0x")
+	return strings.ContainsAny(text, `\:`) || strings.Count(text, "/") > 1 || hasAddress
 }
 
 var idPunctuation = strings.NewReplacer("-", "", "{", "", "}", "")

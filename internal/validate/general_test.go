@@ -30,7 +30,6 @@ func TestGeneralChecks(t *testing.T) {
 		{"app.pdb", make([]byte, 200<<10), "GEN-ZEROS", "204800 bytes"},
 		{"app.pdb", append(make([]byte, 200<<10), 1), "GEN-UNKNOWN", "not a binary or symbol file. "},
 		{"app.pdb", []byte("abc"), "GEN-UNKNOWN", "not a binary or symbol file. Copy it from the build output again"},
-		{"notes.bin", []byte("noise"), "GEN-UNKNOWN", "not a binary or symbol file. Skip the file"},
 		{"app.pdb", []byte(lfs), "GEN-LFS", "sha256:4d7a214614ab2935"},
 		{"app.pdb", []byte(strings.ReplaceAll(lfs, "\n", "\r\n")), "GEN-LFS", "git lfs pull"},
 		{"app.pdb", []byte("\n<!DOCTYPE html><title>404 Not\x01Found</title>"), "GEN-HTML", `titled "404 Not Found"`},

@@ -52,7 +52,7 @@ func TestLongListInBrowser(t *testing.T) {
 		o.do("return", click("First page"), at("1–50"))
 	}
 	o.do("filter on a later page", o.open("releases?product=shop&offset=50&releases_row=50"), at("51–100"),
-		chromedp.SendKeys("main [name=search]", "2.24"+kb.Enter), shows(".toolbar", "10 versions"))
+		chromedp.SendKeys("main [name=search]", "2.24"+kb.Enter), shows(".toolbar", "10 releases"))
 	o.do("find the releases of a file", o.open("modules/shop.so"), shows("#builds", "shop 1.0"),
 		click("249 other packages"), at("1–50"))
 

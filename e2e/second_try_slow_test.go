@@ -133,7 +133,7 @@ func (o admin) awaitVerdict() {
 	})()`
 	o.do("open the Upload page, whose script starts the push", o.open("upload"))
 	id := evaluate[string](o.tab, fmt.Sprintf(start, breakpadText(60, "slow.so")), chromedp.EvalAwaitPromise)
-	o.do("start typing", o.open("packages/"+id), shows("#verdict", "has not finished"), chromedp.SendKeys("[name=q]", "half a wo"),
+	o.do("start typing", o.open("packages/"+id), shows("#verdict", "Unfinished."), chromedp.SendKeys("[name=q]", "half a wo"),
 		script(`callAPI("POST", "/packages/`+id+`/commit", {body: '{"files": 1}'})`))
 	o.do("the whole page follows", shows("#verdict", "Good."), shows("#files", "Download"), holds(`document.activeElement.value === "half a wo"`))
 	o.endLogin()
@@ -155,14 +155,15 @@ func (o admin) unpinAndPin() {
 	o.pushModule("pinned", "1", 2)
 	release := o.open("releases?product=pinned&version=1")
 	act := func(name string) chromedp.Action[chromedp.Void] {
-		return script(`[...document.querySelectorAll(".actions summary")].find(s => s.innerText === "` + name + `").click()`)
+		return script(`[...document.querySelectorAll(".actions summary")].find(s => s.innerText.startsWith("` + name + `")).click()`)
 	}
 	confirm := chromedp.Click(".actions details[open] button")
+	hasBothBinaries := holds(`document.querySelector("#platforms")?.textContent.includes("2 of 2")`)
 	o.do("pin the release", release, act("Pin"), confirm, shows(".notice.good", "Pinned 2 packages."))
 	o.do("unpin one package", o.open("packages/"+id), act("Unpin"), confirm, shows(".notice.good", "Unpinned"))
-	o.do("pin it again", act("Pin"), confirm, shows(".notice.good", "Pinned the package."), release, shows("#platforms", "2 of 2"))
+	o.do("pin it again", act("Pin"), confirm, shows(".notice.good", "Pinned the package."), release, hasBothBinaries)
 	o.do("unpin it again", o.open("packages/"+id), act("Unpin"), confirm, shows(".notice.good", "Unpinned"))
-	o.do("return it on the release page", release, shows(".message", id), act("Pin"), confirm, shows(".notice.good", "Pinned"), shows("#platforms", "2 of 2"))
+	o.do("return it on the release page", release, shows(".message", id), act("Pin"), confirm, shows(".notice.good", "Pinned"), hasBothBinaries)
 	o.pushModule("pinned", "1", 3)
 	o.do("a later push is not unpinned unseen", act("Unpin"), confirm, shows(".notice.bad", "Nothing was unpinned"))
 	o.do("unpin the release", act("Unpin"), confirm, shows(".notice.good", "Unpinned 3 packages."), chromedp.WaitNotPresent("h1 .mark"))

@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
+	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"symkeep/internal/api"
@@ -145,5 +149,45 @@ func (u uploader) repeated() {
 	page, err := c.Packages(u.Context(), api.PackagesQuery{Product: "repeated"})
 	if err != nil || len(page.Packages) != 1 || page.Packages[0].Labels["branch"] != "main" {
 		u.Errorf("packages = %+v, %v, want one with the branch main", page.Packages, err)
+	}
+}
+
+// TestLeavingAnUpload leaves the page while it sends the files, and uploads them again. A push-only token may not discard a package.
+func TestLeavingAnUpload(t *testing.T) {
+	t.Parallel()
+	o := newAdmin(t)
+	for i, role := range []string{"pusher", "push-only"} {
+		file := filepath.Join(t.TempDir(), "shop.so.sym")
+		write(t, file, breakpadText(i+1, "shop.so")+strings.Repeat("PUBLIC 2000 0 padding\n", 100_000))
+		token := strings.TrimSpace(o.run("token", "create", "--role", role, "--product", role, role))
+		o.do("log in", chromedp.Click(`//button[.="Log out"]`), shows("h1", "Log in"), chromedp.SetValue("[name=token]", token),
+			chromedp.Click(`//button[.="Log in"]`), shows(".who", role))
+		upload := []chromedp.Action[chromedp.Void]{
+			o.open("upload"), chromedp.SetValue("[name=product]", role), chromedp.SetValue("[name=version]", "1"),
+			chromedp.SetUploadFiles("#files", []string{file}), shows("#chosen", "MiB"), chromedp.Click("#upload button"),
+		}
+		o.do("slow down", limitUploads(10_000))
+		o.do("begin", upload...)
+		eventually(t, "the upload has begun", func() error {
+			if list := o.run("package", "list", "--json", "--product", role); !strings.Contains(list, `"incoming"`) {
+				return errors.New(list)
+			}
+			return nil
+		})
+		if !evaluate[bool](o.tab, `!dispatchEvent(new Event("beforeunload", {cancelable: true}))`) {
+			t.Errorf("%s: the page does not ask before the visitor leaves", role)
+		}
+		o.do("leave anyway", script("isSending = false"), o.open("releases"), limitUploads(-1))
+		o.do("upload again", append(upload, shows("#verdict", "Good."))...)
+		o.do("the release is complete", o.open("releases?version=1&product="+role), shows("#verdict", "Complete."), holds(`document.querySelector("#packages tbody").rows.length === 1`))
+	}
+}
+
+// limitUploads sets the browser's upload speed in bytes per second. -1 removes the limit.
+func limitUploads(speed float64) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
+		conditions := []*cdpnetwork.Conditions{{DownloadThroughput: -1, UploadThroughput: speed}}
+		_, err = cdp.Call(ctx, t, cdpnetwork.EmulateNetworkConditionsByRule, cdpnetwork.EmulateNetworkConditionsByRuleParams{MatchedNetworkConditions: conditions})
+		return none, err
 	}
 }

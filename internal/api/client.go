@@ -145,7 +145,7 @@ func (c *Client) Packages(ctx context.Context, q PackagesQuery) (PackagesPage, e
 	for k, s := range q.Labels {
 		v.Add("label", k+"="+s)
 	}
-	for name, isSet := range map[string]bool{"failure": q.Failure, "platforms": q.Platforms, "pinned": q.Pinned, "count": q.Count} {
+	for name, isSet := range map[string]bool{"failure": q.Failure, "platforms": q.Platforms, "pinned": q.Pinned, "exact_product": q.ExactProduct, "count": q.Count} {
 		if isSet {
 			v.Set(name, "true")
 		}

@@ -187,6 +187,8 @@ type PackagesQuery struct {
 	Contains string `json:"contains,omitempty"` // has a file with this key, ID or SHA-256
 	Pinned   bool   `json:"pinned,omitempty"`   // pinned by a user, by its tag, or with its release
 
+	ExactProduct bool `json:"exact_product,omitempty"` // a * in Product is part of the name
+
 	// Search has words that all must match, in any case. A word matches if it is part of the product, version, branch or tag, or
 	// the beginning of the id or of another label.
 	Search string `json:"search,omitempty"`
@@ -208,7 +210,7 @@ func (q PackagesQuery) Narrows() bool {
 			return true
 		}
 	}
-	return len(q.Labels) > 0 || q.State != "" || !q.Since.IsZero() || !q.Until.IsZero() || !q.BuiltBefore.IsZero() || q.LargerThan > 0 ||
+	return q.ExactProduct && q.Product != "" || len(q.Labels) > 0 || q.State != "" || !q.Since.IsZero() || !q.Until.IsZero() || !q.BuiltBefore.IsZero() || q.LargerThan > 0 ||
 		strings.TrimSpace(q.Search) != "" || !q.DeletedSince.IsZero() || q.HasNewFilters()
 }
 

@@ -27,7 +27,7 @@ type deletePlan struct {
 
 // planDelete shows what would be deleted: the packages that match the filters, or the one named package.
 func (u *UI) planDelete(r request) (*Page, error) {
-	_, q, err := packagesQuery(r)
+	_, q, err := u.packagesQuery(r)
 	if err != nil {
 		return nil, err
 	}

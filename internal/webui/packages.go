@@ -61,14 +61,15 @@ type packagesView struct {
 	packageFilter
 	Products, Branches []string // suggestions for the fields
 	Listed             int
+	IsExactProduct     bool   // Product looks like a pattern, but is a name
 	Retry              string // address of the page that validates failed packages again; empty if none is listed
 	Undelete           string // address of the page that restores deleted packages; empty unless only those are listed
 	Delete             string // address of the page that deletes the selected packages; empty without filters
 }
 
 func (u *UI) packages(r request) (*Page, error) {
-	f, q, err := packagesQuery(r)
-	v := &packagesView{packageFilter: f}
+	f, q, err := u.packagesQuery(r)
+	v := &packagesView{packageFilter: f, IsExactProduct: q.ExactProduct}
 	p := &Page{Title: "Packages", Template: "packages", Content: v}
 	if err != nil {
 		return p, err
@@ -126,8 +127,19 @@ func suggestions(sums api.Statistics, listed []catalog.Package) (products, branc
 	return slices.Compact(products), slices.Compact(branches)
 }
 
-// packagesQuery parses the filters in the address. The filter is complete even if there is an error.
-func packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
+// packagesQuery returns the filters in the address. The filter is complete even if there is an error. A * is no wildcard if a
+// product has it in its name, so that its links and suggestions never select other products.
+func (u *UI) packagesQuery(r request) (packageFilter, api.PackagesQuery, error) {
+	f, q, err := parsePackageFilter(r)
+	if err != nil || catalog.NewPattern(q.Product).IsExact() {
+		return f, q, err
+	}
+	named, err := u.api.Packages(r.Context(), api.PackagesQuery{Product: q.Product, ExactProduct: true, Limit: 1})
+	q.ExactProduct = len(named.Packages) > 0 && named.Packages[0].Product == q.Product
+	return f, q, err
+}
+
+func parsePackageFilter(r request) (packageFilter, api.PackagesQuery, error) {
 	f := packageFilter{Search: r.param("search"), Product: r.param("product"), Version: r.param("version"), Branch: r.param("branch"), By: r.param("by"),
 		Since: r.param("since"), Until: r.param("until"), Built: r.param("built"), Larger: r.param("larger"), State: catalog.State(r.param("state")),
 		Used: r.param("used"), Unused: r.param("unused"), Contains: r.param("contains"), Pinned: r.param("pinned") != ""}

@@ -28,7 +28,7 @@ type retryPlan struct {
 
 // planRetry shows which failed packages match the filters and can be validated again.
 func (u *UI) planRetry(r request) (*Page, error) {
-	_, q, err := packagesQuery(r)
+	_, q, err := u.packagesQuery(r)
 	if err != nil {
 		return nil, err
 	}

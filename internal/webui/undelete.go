@@ -19,7 +19,7 @@ type undeletePlan struct {
 
 // planUndelete shows the deleted packages that match the filters.
 func (u *UI) planUndelete(r request) (*Page, error) {
-	_, q, err := packagesQuery(r)
+	_, q, err := u.packagesQuery(r)
 	if err != nil {
 		return nil, err
 	}

@@ -42,6 +42,8 @@ type PackageFilter struct {
 	// NoRefused omits the packages that were discarded before they had a file, which is what a refused upload leaves. State must be empty.
 	NoRefused bool
 
+	ExactProduct bool // a * in Product is part of the name
+
 	Contains *FileMatch // may be nil
 	Pinned   bool       // by its own pin or with its release
 

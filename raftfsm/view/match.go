@@ -26,6 +26,9 @@ type matcher struct {
 
 func newMatcher(f PackageFilter) *matcher {
 	m := &matcher{filter: f, product: catalog.NewPattern(f.Product), version: catalog.NewPattern(f.Version), by: catalog.NewPattern(symid.Fold(f.By))}
+	if f.ExactProduct {
+		m.product = catalog.Pattern{f.Product}
+	}
 	if f.State != "" {
 		m.require("state", catalog.NewPattern(string(f.State)))
 	}
@@ -87,6 +90,9 @@ func (m *matcher) match(row []byte) *schema.PackageRow {
 	r := schema.DecodePackage(row)
 	f := m.filter
 	if !(catalog.Filter{Product: f.Product, Version: f.Version, Labels: f.Labels}).Matches(r.Package) {
+		return nil
+	}
+	if f.ExactProduct && f.Product != "" && r.Product != f.Product {
 		return nil
 	}
 	if f.State != "" && r.State != f.State || f.LargerThan > 0 && r.Bytes <= f.LargerThan || f.By != "" && !m.pushedBy(r.Origin) {

@@ -146,6 +146,7 @@ var packagesParams = []openapi.Param{
 	openapi.InQuery[string]("used_since", "packages from which a debugger has downloaded a file since this day, time or age"),
 	openapi.InQuery[string]("unused_since", "packages that were pushed before this day, time or age, and have not been used since"),
 	openapi.InQuery[string]("contains", "packages that contain a file with this key, ID or SHA-256"),
+	openapi.InQuery[bool]("exact_product", "treat a `*` in `product` as part of the name"),
 	openapi.InQuery[bool]("pinned", "only pinned packages, including the members of pinned releases"),
 	openapi.InQuery[bool]("count", "include `total` even if that takes a search"),
 	openapi.InQuery[int64]("larger_than", "packages whose total file size exceeds this number of bytes"),
@@ -164,6 +165,7 @@ func packagesQuery(rq *symhttp.Request) (api.PackagesQuery, error) {
 		Pinned:   args.GetBool("pinned"),
 		Count:    args.GetBool("count"),
 	}
+	q.ExactProduct = args.GetBool("exact_product")
 	q.Platforms = args.GetBool("platforms")
 	q.Failure = args.GetBool(failureParam.Name)
 	var err error

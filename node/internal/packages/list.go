@@ -93,7 +93,7 @@ func (s *Service) addTotal(ctx context.Context, page *api.PackagesPage, q api.Pa
 func filterOf(views view.Views, q api.PackagesQuery) (filter view.PackageFilter, err error) {
 	filter = view.PackageFilter{Product: q.Product, Version: q.Version, State: q.State, Labels: q.Labels, By: q.By,
 		Since: q.Since, Until: q.Until, BuiltBefore: q.BuiltBefore, LargerThan: q.LargerThan, Search: q.Search, DeletedSince: q.DeletedSince,
-		UsedSince: q.UsedSince, UnusedSince: q.UnusedSince, Pinned: q.Pinned, NoRefused: q.State == ""}
+		UsedSince: q.UsedSince, UnusedSince: q.UnusedSince, Pinned: q.Pinned, ExactProduct: q.ExactProduct, NoRefused: q.State == ""}
 	if q.Contains != "" {
 		filter.Contains, err = views.MatchFiles(q.Contains)
 	}

@@ -81,6 +81,23 @@ func TestSecondPageOfSearch(t *testing.T) {
 	})
 }
 
+func TestProductWithStarInItsName(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		n := partstest.Start(t)
+		n.PushWith(nil, "shop", "1", partstest.Breakpad(1, 100))
+		n.PushWith(nil, "sh*", "1", partstest.Breakpad(2, 100))
+		for filter, want := range map[string]string{"sh*": "sh*", "sh**": "sh* shop", "s*": "sh* shop"} {
+			for _, page := range []string{"/ui/packages", "/ui/packages/delete"} {
+				got := exportedColumn(n, page+"?product="+url.QueryEscape(filter), "packages", "product")
+				if strings.Join(got, " ") != want {
+					t.Errorf("%s for %s has the products %q, want %s", page, filter, got, want)
+				}
+			}
+		}
+		wantListed(n, api.PackagesQuery{Product: "sh*"}, "1", "1") // scripts keep their wildcard
+	})
+}
+
 func TestLaterPackageOfPinnedRelease(t *testing.T) {
 	memnet.Simulate(t, func(t *testing.T) {
 		n := partstest.Start(t)

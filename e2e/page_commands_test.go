@@ -53,7 +53,7 @@ func TestPageCommands(t *testing.T) {
 	for _, input := range []string{"core", "perf.data", "crash.dmp", "profile.pb.gz"} { // TestFetchCommands has real ones
 		values[input], values["symbols"] = values["FILE"], t.TempDir()
 	}
-	special := strings.NewReplacer("save FILE", "save BACKUP", "--data-dir DIR", "--data-dir "+n.dir, "bucket set URL", "bucket set --help",
+	special := strings.NewReplacer("save FILE", "save BACKUP", "symbolicate FILE", "symbolicate DIRECTORY", "--data-dir DIR", "--data-dir "+n.dir, "bucket set URL", "bucket set --help",
 		"debug core.1234", "debug --help", "debug -- gdb ./app", "debug --help") // these would start a debugger
 	ownLogin := "SYMKEEP_CONFIG_DIR=" + t.TempDir() // one of the commands is `symkeep login`
 	for _, line := range slices.Compact(commands) {

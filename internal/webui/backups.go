@@ -127,7 +127,7 @@ func newBackupView(st api.ClusterStatus) backupView {
 
 // addAccessProblems adds the reasons why nodes cannot use the backup location. Nodes with the same alarm share one.
 func (v *backupView) addAccessProblems(st api.ClusterStatus) {
-	var texts []string
+	var texts, quotes []string     // quotes has the alarms as BucketStatus.Problems lists them
 	nodes := map[string][]string{} // by the text of the alarm
 	for _, a := range st.Alarms {
 		if a.Code != catalog.AlarmBucket {
@@ -137,10 +137,11 @@ func (v *backupView) addAccessProblems(st api.ClusterStatus) {
 			texts = append(texts, a.Text)
 		}
 		nodes[a.Text] = append(nodes[a.Text], nodeName(st, a.Node))
+		quotes = append(quotes, a.Text, "node "+nodeName(st, a.Node)+": "+a.Text)
 	}
 	stopped := ""
 	if b := st.Bucket; b != nil {
-		texts = append(texts, problemsWithoutAlarm(*b, texts)...)
+		texts = append(texts, problemsWithoutAlarm(*b, quotes)...)
 		if b.NotBackingUp != nil {
 			stopped = b.NotBackingUp.String()
 		}
@@ -158,7 +159,7 @@ func (v *backupView) addAccessProblems(st api.ClusterStatus) {
 }
 
 // problemsWithoutAlarm returns the problems of the backup location that no alarm reports yet.
-func problemsWithoutAlarm(b api.BucketStatus, alarmTexts []string) []string {
+func problemsWithoutAlarm(b api.BucketStatus, alarms []string) []string {
 	problems := slices.Clone(b.Problems)
 	for _, a := range b.Advisories {
 		problems = append(problems, a.Line())
@@ -166,9 +167,7 @@ func problemsWithoutAlarm(b api.BucketStatus, alarmTexts []string) []string {
 	if b.Unreachable && len(problems) == 0 {
 		problems = append(problems, "this node cannot reach the backup location")
 	}
-	return slices.DeleteFunc(problems, func(problem string) bool {
-		return slices.ContainsFunc(alarmTexts, func(text string) bool { return strings.HasSuffix(problem, text) }) // after the node's name
-	})
+	return slices.DeleteFunc(problems, func(problem string) bool { return slices.Contains(alarms, problem) })
 }
 
 // addFaults adds what is wrong with the backups themselves. It gives each piece of advice only once.

@@ -70,9 +70,11 @@ func problemsBesideAlarms(st api.ClusterStatus) []string {
 	if st.Replicating {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(st.Reasons), func(reason string) bool {
-		return slices.ContainsFunc(st.Alarms, func(a catalog.Alarm) bool { return api.MakesUnhealthy(a.Code) && strings.HasSuffix(reason, a.Text) })
-	})
+	var quotes []string
+	for _, a := range st.Alarms {
+		quotes = append(quotes, fmt.Sprintf("alarm %s on %s: %s", a.Code, nodeName(st, a.Node), a.Text))
+	}
+	return slices.DeleteFunc(slices.Clone(st.Reasons), func(reason string) bool { return slices.Contains(quotes, reason) })
 }
 
 // nextSteps returns the first steps of docs/operations.md for a cluster that is not healthy.
@@ -143,12 +145,14 @@ func nodeState(n api.NodeStatus) Cell {
 	case n.State == "dead" && n.Maintenance == 0:
 		c.Mark = "bad"
 	}
-	if !n.Running() && n.LastContact >= 0 {
-		c.Note = "last seen " + render.Duration(time.Duration(n.LastContact)*time.Millisecond) + " ago"
-	}
+	var notes []string
 	if n.State == "suspect" {
-		c.Note = strings.TrimSuffix("not responding, "+c.Note, ", ")
+		notes = append(notes, "not responding")
 	}
+	if !n.Running() && n.LastContact >= 0 {
+		notes = append(notes, "last seen "+render.Duration(time.Duration(n.LastContact)*time.Millisecond)+" ago")
+	}
+	c.Note = strings.Join(notes, ", ")
 	if n.Maintenance > 0 {
 		c.Note = "maintenance"
 	}

@@ -200,26 +200,26 @@ func (o admin) ignoreMisses() {
 func (o admin) undoSettings() {
 	undo := chromedp.Click(`//button[.="Undo"]`)
 	o.run("notify", "set", "chat", "--webhook", o.node.url()+"/hook", "--product", "none")
-	o.do("choose a rule", o.open("notifications"), chromedp.Click(`//summary[.="Remove a rule"]`), chromedp.SetValue("select[name=name]", "chat"))
+	o.do("choose a rule", o.open("notifications"), chromedp.Click(`//a[.="Edit or remove"]`), shows("h2", "Edit the rule chat"))
 	o.run("notify", "set", "chat", "--webhook", o.node.url()+"/hook", "--product", "other")
 	remove := chromedp.Click(`//button[.="Remove rule"]`)
 	o.do("someone has changed it", remove, shows(".notice.bad", "Someone else"), remove, shows(".notice.good", "Removed the rule chat."))
 	o.do("undo", undo, shows("#rules", "other"))
 
-	o.do("the error names the field", o.open("cluster"), chromedp.Click(`//summary[.="Add a public server"]`),
+	o.do("the error names the field", o.open("settings"), chromedp.Click(`//summary[.="Add a public server"]`),
 		chromedp.SetValue(`[action$="/upstream"] select`, "microsoft"), chromedp.Click(`//button[.="Add"]`), shows(".notice.bad", "Names to block"))
 	// The pattern blocks every name, so that no request leaves this machine.
 	o.do("add an upstream", chromedp.SendKeys("[name=never]", "*"+kb.Enter), shows(".notice.good", "Added the upstream microsoft."))
 	for _, next := range []chromedp.Action[chromedp.Void]{undo, chromedp.Reload()} {
 		o.do("remove it", chromedp.Click(`//summary[.="Remove a public server"]`), chromedp.SetValue(`[action$="/remove"] select`, "microsoft"),
-			chromedp.Click(`//button[.="Remove"]`), shows(".notice.good", "Removed the upstream"), next, chromedp.WaitNotPresent(`//button[.="Undo"]`), shows("h2", "Settings"))
+			chromedp.Click(`//button[.="Remove"]`), shows(".notice.good", "Removed the upstream"), next, chromedp.WaitNotPresent(`//button[.="Undo"]`), shows("h1", "Settings"))
 	}
 }
 
 func (o admin) createTokenWithWarning() {
 	o.do("create a token", o.open("tokens"), chromedp.SendKeys("[name=label]", "team"), chromedp.SetValue("[name=role]", "reader"),
-		chromedp.SendKeys("[name=days]", "never"), chromedp.SendKeys("[name=products]", "typo"+kb.Enter), shows(".notice.warn", "has no packages yet"))
-	if success := o.text(".notice.good"); strings.Contains(success, "typo") {
+		chromedp.SendKeys("[name=products]", "typo"+kb.Enter), shows(".notice.warn", "has no packages yet"))
+	if success := o.text(".notice.good"); strings.Contains(success, "has no packages") {
 		o.Errorf("the success message contains a warning: %s", success)
 	}
 	if page := o.text("main"); strings.Contains(page, "`") || strings.Contains(page, "--product") {

@@ -230,8 +230,8 @@ func purgePinnedPackage(u *adviceUser) {
 	id := u.build("app")
 	pushed := string(u.push(0, "--product leak --version 1 --tag v1 app").Package)
 	refusal := u.run(1, "package purge --product leak --version 1 --yes")
-	u.follow(refusal, "package unpin", "ID", pushed)
-	u.follow(refusal, "package purge ID", "ID", pushed)
+	u.follow(refusal, "package unpin "+pushed)
+	u.follow(refusal, "package purge "+pushed)
 	u.run(1, "find buildid/"+id+"/debuginfo")
 }
 

@@ -386,3 +386,20 @@ func TestGarbage(t *testing.T) {
 		t.Errorf("peak RSS of %s after the garbage: %d bytes, want at most %d", n.name, rss, maxRSS)
 	}
 }
+
+func TestBusyPort(t *testing.T) {
+	t.Parallel()
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	for _, flag := range []string{"--http-addr", "--peer-addr", "--gossip-addr"} {
+		const free = "127.0.0.1:0"
+		r := symkeep(t, "node", "--data-dir", t.TempDir(), "--http-addr", free, "--peer-addr", free, "--gossip-addr", free, flag, busy.Addr().String())
+		want := fmt.Sprintf("cannot listen on %s: address already in use\nhint: choose a free port with %s\n", busy.Addr(), flag)
+		if r.code != 1 || !strings.HasSuffix(r.stderr, want) {
+			t.Errorf("%s: exit status %d and %q, want 1 and %q", flag, r.code, r.stderr, want)
+		}
+	}
+}

@@ -206,7 +206,7 @@ symkeep debug -- gdb -nx -batch late
 symkeep debug -- gdb -nx -batch -ex 'list main' late`, "late lacks files: no symbols uploaded", "late lacks the source code of "+w.dir+"/late.c")
 	})
 	t.Run("revoked login", func(t *testing.T) {
-		w.sh(t, as(t, "cem")+"symkeep debug core -- -batch\n("+admin+"symkeep token revoke cem)\nsymkeep debug core --"+showMain, "app.c:4", "symkeep login")
+		w.sh(t, as(t, "cem")+"symkeep debug core -- -batch\n("+admin+"symkeep token revoke cem)\nsymkeep debug core --"+showMain, "app.c:4", "the token was revoked", "symkeep login")
 	})
 	t.Run("two debuggers and a full cache", func(t *testing.T) {
 		// The first gdb waits until the second has exited, which tries to empty the cache.

@@ -2,14 +2,18 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
 	"strconv"
+	"syscall"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
+	"symkeep/internal/render/remedy"
 	"symkeep/internal/sys/quietlog"
 	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/members"
@@ -22,10 +26,10 @@ func (n *Node) peerDialer() peerapi.Dialer {
 
 func (n *Node) listen() (err error) {
 	if n.httpLn, err = n.cfg.network.listen("tcp", n.cfg.HTTPAddr); err != nil {
-		return fmt.Errorf("http-addr: %w", err)
+		return ListenError("--http-addr", n.cfg.HTTPAddr, err)
 	}
 	if n.peerLn, err = n.cfg.network.listen("tcp", n.cfg.PeerAddr); err != nil {
-		return fmt.Errorf("peer-addr: %w", err)
+		return ListenError("--peer-addr", n.cfg.PeerAddr, err)
 	}
 	if n.advertise, err = members.ParseAdvertisement(n.cfg.Advertise); err != nil {
 		return err
@@ -43,6 +47,25 @@ func (n *Node) listen() (err error) {
 		n.address.Remember(n.cfg.DataDir)
 	}
 	return err
+}
+
+// Windows has its own numbers for socket errors.
+const (
+	windowsAddrInUse    = syscall.Errno(10048)
+	windowsAddrNotAvail = syscall.Errno(10049)
+)
+
+// ListenError explains why a node cannot listen at the address of a flag. It is no part of the public API.
+func ListenError(flag, addr string, err error) error {
+	switch errno, _ := errors.AsType[syscall.Errno](err); errno {
+	case syscall.EADDRINUSE, windowsAddrInUse:
+		return errmsg.New(errno, remedy.Say("choose a free port with %s", flag), "cannot listen on %s: address already in use", addr)
+	case syscall.EADDRNOTAVAIL, windowsAddrNotAvail:
+		return errmsg.New(errno, remedy.Say("set %s to one of its addresses", flag), "cannot listen on %s: this machine does not have that IP address", addr)
+	case syscall.EACCES:
+		return errmsg.New(errno, remedy.Say("choose a port above 1023 with %s", flag), "cannot listen on %s: permission denied", addr)
+	}
+	return fmt.Errorf("%s: %w", flag, err)
 }
 
 // gossipAddrs returns gossip addresses of other nodes.

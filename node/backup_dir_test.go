@@ -41,7 +41,7 @@ func TestBackupDirInCluster(t *testing.T) {
 		}
 		c.testNode = c.nodes[0]
 		awaitHealthy(t, c.nodes...)
-		c.untilProblem("node n1: a node writes only to the directory in its own --backup-dir")
+		c.untilProblem("node n1: cannot write to " + dir + ", because the node's --backup-dir is not set")
 		c.halt()
 		c.cfg.BackupDir = dir
 		c.start()

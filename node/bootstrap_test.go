@@ -37,6 +37,26 @@ func TestCheckFindsOtherCluster(t *testing.T) {
 			if err != nil || len(found) != len(nodes)-1 {
 				t.Errorf("%s: join errors = %+v, %v, want one for each other cluster", n.cfg.Name, found, err)
 			}
+			if log := n.log.tail(1 << 20); !strings.Contains(log, "start the node with an empty --data-dir") {
+				t.Errorf("%s: log = %s, want the reason why it does not join", n.cfg.Name, log)
+			}
+		}
+
+		keyless := nodes[0]
+		keyless.halt()
+		keyless.cfg.Join, keyless.cfg.ClusterKey = []string{nodes[2].cfg.GossipAddr}, nodes[2].cfg.ClusterKey
+		_, err := New(keyless.cfg)
+		wantError(t, "a single node with the address and the key of another cluster", err, catalog.ErrInvalid)
+		keyless.cfg.Join, keyless.cfg.ClusterKey = nil, ""
+		keyless.start()
+		if keyless.keys.Ring().Secure() {
+			t.Error("the node has kept the other cluster's key")
+		}
+		keyless.halt()
+		keyless.cfg.Join, keyless.cfg.ClusterKey = addrs[:1], nodes[2].cfg.ClusterKey
+		keyless.start()
+		if !keyless.keys.Ring().Secure() {
+			t.Error("a first node whose join addresses are still unused has not taken its key")
 		}
 	})
 }

@@ -96,6 +96,9 @@ func (n *Node) openStores() (err error) {
 	}
 	all := n.fsm.Members()
 	owner := datadir.KeyUser{ID: n.id.Node, Cluster: n.ClusterID, Member: len(all) > 0, Single: len(all) == 1 && all[0].ID == n.id.Node}
+	owner.CheckJoin = func() error {
+		return gossip.CheckSeeds(context.Background(), n.cfg.network.dial, n.cfg.Join, n.id.Cluster)
+	}
 	if n.keys, n.confinement, err = datadir.OpenKeys(n.cfg.keyConfig(), owner, n.log); err != nil {
 		return err
 	}
@@ -117,7 +120,7 @@ func (n *Node) openCluster() (err error) {
 		return err
 	}
 	if n.gossip, err = gossip.New(gossipConfig); err != nil {
-		return err
+		return ListenError("--gossip-addr", n.cfg.GossipAddr, err)
 	}
 	n.peers = peerapi.NewClient(n.peerDialer())
 	n.connectLeader()

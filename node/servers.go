@@ -138,6 +138,7 @@ func (n *Node) serverConfig() symhttp.Config {
 	cfg := symhttp.DefaultConfig(n.name)
 	cfg.Version, cfg.DrainTimeout, cfg.Audit = n.cfg.Version, n.cfg.DrainTimeout, n.auditLog
 	cfg.Admit = n.upgrade.Admit
+	cfg.IsOnlyNode = func() bool { return n.fsm.MemberCount() == 1 }
 	return cfg
 }
 

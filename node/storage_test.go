@@ -32,14 +32,15 @@ func TestNoStorage(t *testing.T) {
 			t.Errorf("status = %v, %s, want %q", err, got, why)
 		}
 		report, err := leader.reporter.CheckCluster(t.Context())
-		if got := fmt.Sprint(report.Checks); err != nil || !strings.Contains(got, why) {
+		if got := fmt.Sprint(report.Checks); err != nil || !strings.Contains(got, why) || strings.Contains(got, "package purge") {
 			t.Errorf("check = %v, %s, want %q", err, got, why)
 		}
 		if got := ready(); !strings.Contains(got, why) {
 			t.Errorf("readiness = %s, want %q", got, why)
 		}
 		f := breakpad(1, 100)
-		if err := leader.upload(leader.open("a", f), f); err == nil || !strings.Contains(errmsg.Line(err), why) {
+		why += "not responding; bring the other members back online"
+		if err := leader.upload(leader.open("a", f), f); err == nil || !strings.HasSuffix(errmsg.Line(err), why) {
 			t.Errorf("a push = %v, want %q", err, why)
 		}
 	})

@@ -77,9 +77,9 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 		said := len(nodes[0].log.String())
 		n.start()
 		eventually(t, 10*time.Second, func() bool {
-			return strings.Contains(n.log.String(), "--cluster-key-file") && strings.Contains(nodes[0].log.String()[said:], "--cluster-key-file")
+			return strings.Contains(n.log.String(), "--cluster-key-file") && strings.Contains(nodes[0].log.String()[said:], "security/cluster.key")
 		}, func() string {
-			return "with key " + file + " one of the logs does not name --cluster-key-file:\n" + n.log.String() + "\n" + nodes[0].log.String()[said:]
+			return "with key " + file + " one of the logs does not say how to copy the key:\n" + n.log.String() + "\n" + nodes[0].log.String()[said:]
 		})
 		if n.ClusterID() != "" {
 			t.Errorf("with key %q the node joined", file)
@@ -92,7 +92,7 @@ func testWrongKeys(t *testing.T, nodes []*testNode) {
 		n.start()
 		eventually(t, 20*time.Second, func() bool { return n.ClusterID() != "" }, func() string { return "with the right key the node does not join:\n" + n.log.String() })
 		err := nodes[0].memberChanges.RemoveMember(t.Context(), api.NodeRequest{Node: "stranger"})
-		if !strings.Contains(errText(err), "--server https://") {
+		if text := errText(err); !strings.Contains(text, "symkeep cluster drain stranger") || strings.Contains(text, "http://") {
 			t.Errorf("removal of a live member = %v, want a refusal that sends no token over plain HTTP", err)
 		}
 		if err := nodes[0].memberChanges.RemoveMember(t.Context(), api.NodeRequest{Node: "stranger", Force: true}); err != nil {
@@ -110,8 +110,8 @@ func testPlainRefused(t *testing.T, nodes []*testNode) {
 		c := peerapi.NewClient(peerapi.Dialer{DialContext: testNet.DialContext, Cluster: func() catalog.ClusterID { return cluster }})
 		_, err := c.Status(t.Context(), n.peerAdvertised)
 		c.Close()
-		if !errors.Is(err, api.ErrRefused) || !strings.Contains(errmsg.Line(err), "--cluster-key-file") {
-			t.Errorf("status asked without a key = %v, want ErrRefused that names --cluster-key-file", err)
+		if !errors.Is(err, api.ErrRefused) || !strings.Contains(errmsg.Line(err), "security/cluster.key") {
+			t.Errorf("status asked without a key = %v, want ErrRefused that names the key file", err)
 		}
 	}
 	conn, err := peerapi.Dialer{DialContext: testNet.DialContext, Cluster: n.ClusterID}.Dial(t.Context(), n.peerAdvertised, peerapi.KindRaft)

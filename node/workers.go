@@ -41,7 +41,7 @@ func (n *Node) raftWorkers(s servers) []worker {
 // catalogWorkers start when the catalog has a feature level that this version works with.
 func (n *Node) catalogWorkers(s servers) []worker {
 	catalog := []worker{
-		n.founding.RunCompletion, n.releases.Run, n.tokenRegistry.Run,
+		n.founding.RunCompletion, n.founding.RunJoinCheck, n.releases.Run, n.tokenRegistry.Run,
 		func(ctx context.Context) error {
 			n.fsm.MaintainIndex(ctx, n.log)
 			return nil

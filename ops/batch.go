@@ -42,8 +42,12 @@ func (b *batch) confirm(ctx context.Context, plan api.PackagesPlan) error {
 
 // carryOut prints the plan for a filter, and changes its packages. If targeted is set, a purge fails unless it erases every match.
 func (b *batch) carryOut(ctx context.Context, plan api.PackagesPlan, targeted bool, notes ...string) error {
+	protected := catalog.PackageID("ID") // the plan lists them
+	if plan.Pinned == 1 && len(plan.Kept) == 1 {
+		protected = plan.Kept[0].ID
+	}
 	if b.what == api.ChangeDelete && plan.Pinned > 0 {
-		notes = append(notes, "to delete a protected package anyway, run `symkeep package unpin ID` and `symkeep package delete ID`")
+		notes = append(notes, fmt.Sprintf("to delete a protected package anyway, run `symkeep package unpin %s` and `symkeep package delete %[1]s`", protected))
 	}
 	if err := printPlan(b.env, b.what, plan, notes...); err != nil {
 		return err
@@ -58,7 +62,7 @@ func (b *batch) carryOut(ctx context.Context, plan api.PackagesPlan, targeted bo
 		}
 	}
 	if b.what == api.ChangePurge && targeted && b.skipped > 0 {
-		return errmsg.New(nil, remedy.Say("to erase one, run `symkeep package unpin ID` and `symkeep package purge ID`"),
+		return errmsg.New(nil, remedy.Say("to erase one, run `symkeep package unpin %s` and `symkeep package purge %[1]s`", protected),
 			"the purge skipped %s, whose files are still stored", render.Count(b.skipped, "protected package"))
 	}
 	return nil

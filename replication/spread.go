@@ -13,6 +13,7 @@ import (
 	"symkeep/internal/errmsg"
 	"symkeep/internal/peerapi"
 	"symkeep/internal/render/remedy"
+	"symkeep/internal/store/blobstore"
 	"symkeep/internal/sys/sleep"
 )
 
@@ -195,8 +196,12 @@ func shortOf(ctx context.Context, rc catalog.Receipt, want int, refused []error)
 	if ctx.Err() != nil {
 		cause = ctx.Err()
 	}
-	return errmsg.New(cause, remedy.Say("bring the other members back online"),
-		"blob %s is stored on only %d of the %d required members: %v", rc.Digest, len(rc.Holders), want, errors.Join(refused...))
+	advice := remedy.Say("bring the other members back online")
+	hasOtherCause := func(err error) bool { return !errors.Is(err, catalog.ErrFull) }
+	if len(refused) > 0 && !slices.ContainsFunc(refused, hasOtherCause) {
+		advice = remedy.Say("%s", blobstore.FullAdvice)
+	}
+	return errmsg.New(cause, advice, "blob %s is stored on only %d of the %d required members: %v", rc.Digest, len(rc.Holders), want, errors.Join(refused...))
 }
 
 // source prefers this node among the holders.

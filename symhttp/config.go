@@ -28,6 +28,8 @@ const headerBytes = 16 << 10
 type Config struct {
 	// Node is the name of this node, as answers and errors carry it. Required.
 	Node string
+	// IsOnlyNode reports whether the cluster has no other member. Default nil: it may have.
+	IsOnlyNode func() bool
 	// Version of the program, shown at "/".
 	Version string
 

@@ -70,6 +70,9 @@ func (s *Server) Fail(rc *fasthttp.RequestCtx, err error) {
 	case http.StatusInternalServerError:
 		s.log.Error("request failed", "route", string(rc.Path()), "err", err)
 	}
+	if s.cfg.IsOnlyNode != nil && s.cfg.IsOnlyNode() {
+		rc.Response.Header.Set(api.HeaderOnlyNode, "true")
+	}
 	rc.SetUserValue(failureKey{}, e)
 	s.Reply(rc, e.Status, api.ErrorBody{Error: e})
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -26,7 +25,7 @@ func holdNode(ctx context.Context, cfg node.Config) error {
 func whileOffline(addr, reason string, work func() error) error {
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
-		return fmt.Errorf("http-addr: %w", err)
+		return node.ListenError("--http-addr", addr, err)
 	}
 	handle := func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

@@ -101,7 +101,7 @@ func TestWrongServer(t *testing.T) {
 		{secure.URL, api.ErrWrongServer, "its certificate is not trusted: x509: certificate signed by unknown authority; to trust it"},
 		{"http" + strings.TrimPrefix(secure.URL, "https"), api.ErrWrongServer, "this port requires HTTPS; use https://"},
 		{raw("\x15\x03\x01\x00\x02\x02\x46"), api.ErrWrongServer, "is not a symkeep server"},
-		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x70"), "http"), api.ErrWrongServer, "it has no certificate for HTTPS; use http"},
+		{"https" + strings.TrimPrefix(raw("\x15\x03\x03\x00\x02\x02\x70"), "http"), api.ErrWrongServer, "this port does not use HTTPS; use http://127.0.0.1:"},
 		{raw("SSH-2.0-OpenSSH_9.9\r\n"), api.ErrWrongServer, "is not a symkeep server"},
 		{raw(page), api.ErrWrongServer, "is not a symkeep server"},
 		{raw("HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\n{\"status\":\"ok\"}"), api.ErrWrongServer, "is not a symkeep server"},

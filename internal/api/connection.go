@@ -50,11 +50,9 @@ func (c *caller) explainSend(err error) error {
 	if !c.typed {
 		return &unreachable{cause: err}
 	}
-	switch refused := refusedTLS(err); {
+	switch refused := c.refusedTLS(err); {
 	case refused != nil:
 		return refused
-	case errors.Is(err, http.ErrSchemeMismatch):
-		return errmsg.New(ErrWrongServer, remedy.Say("use http://"), "this port does not use HTTPS")
 	case speaksOther(err):
 		return ErrWrongServer
 	case isOtherPort(err) && !c.reachedNode.Load():

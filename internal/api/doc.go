@@ -13,6 +13,9 @@ const (
 	HeaderNode    = "X-Symkeep-Node"    // name of the answering node
 )
 
+// HeaderOnlyNode is in an error from the only member of a cluster, whose name would tell the user nothing.
+const HeaderOnlyNode = "X-Symkeep-Only-Node"
+
 // Header names of uploads. Offset and length count uncompressed bytes.
 const (
 	HeaderUploadOffset = "Upload-Offset"

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 // CheckCopies is the name of a check of /readyz?for=ingest. It fails if too few nodes can store copies of new
@@ -25,7 +28,13 @@ type shortage struct {
 	lasts   bool  // it has lasted for shortageTimeout, so the client stops retrying
 }
 
-func (s *shortage) Error() string { return fmt.Sprintf("%s: %v", s.why, s.refused) }
+// Error leaves out the server's error, which says the same about one blob.
+func (s *shortage) Error() string { return s.why }
+
+// Advice implements errmsg.Advised.
+func (s *shortage) Advice() remedy.Remedy {
+	return cmp.Or(errmsg.RemedyOf(s.refused), remedy.Say("run `symkeep cluster check` to see what to do"))
+}
 
 // Unwrap returns catalog.ErrConflict for a shortage that lasts, so that the agent stops. It also returns
 // catalog.ErrUnavailable, so that the caller of the agent knows that a later push may succeed.
@@ -36,7 +45,7 @@ func (s *shortage) Unwrap() []error {
 	return []error{s.refused, catalog.ErrUnavailable}
 }
 
-// explain adds the reason to an error of a push, if the cluster cannot accept files because too few nodes can
+// explain replaces an error of a push with its reason, if the cluster cannot accept files because too few nodes can
 // store them.
 func (c *Client) explain(ctx context.Context, err error) error {
 	if !errors.As(err, new(*Error)) || !errors.Is(err, catalog.ErrUnavailable) && !errors.Is(err, catalog.ErrFull) {

@@ -33,6 +33,18 @@ var ErrUpstreamDown = errors.New("an upstream is down")
 // ErrEmbedsSource refuses the download of one file. It wraps ErrRefused.
 var ErrEmbedsSource = errmsg.Errorf(ErrRefused, "the file embeds source code, so it requires a token with access to source files")
 
+// HeaderTokenError, in a refusal to a debugger, says why its token was not accepted.
+const HeaderTokenError = "X-Symkeep-Token-Error"
+
+// A TokenError is ErrRefused with the text of HeaderTokenError.
+type TokenError string
+
+// Error implements error.
+func (e TokenError) Error() string { return string(e) }
+
+// Unwrap returns ErrRefused.
+func (TokenError) Unwrap() error { return ErrRefused }
+
 // HeaderNoBinary, in the 404 of a probe for a dSYM, says that the binary with that UUID is missing too.
 const HeaderNoBinary = "X-Symkeep-No-Binary"
 
@@ -52,10 +64,12 @@ type missHeaders struct {
 	MissError
 	upstreamDown string
 	withheld     string
+	token        TokenError
 }
 
 func readMissHeaders(h http.Header) missHeaders {
-	return missHeaders{MissError{Uncertain: h.Get(upstream.HeaderReason) != "", NoBinary: h.Get(HeaderNoBinary) != ""}, h.Get(HeaderUpstreamDown), h.Get(HeaderWithheld)}
+	miss := MissError{Uncertain: h.Get(upstream.HeaderReason) != "", NoBinary: h.Get(HeaderNoBinary) != ""}
+	return missHeaders{miss, h.Get(HeaderUpstreamDown), h.Get(HeaderWithheld), TokenError(h.Get(HeaderTokenError))}
 }
 
 // HasToken reports whether requests carry a token.
@@ -117,6 +131,8 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 		resp, err = c.repeat(req)
 	}
 	switch e, _ := errors.AsType[*Error](err); {
+	case e != nil && e.miss.withheld == WithheldEmbedded && e.miss.token != "":
+		return nil, fmt.Errorf("%s: %w, but %w", path, ErrEmbedsSource, e.miss.token)
 	case e != nil && e.miss.withheld == WithheldEmbedded:
 		return nil, fmt.Errorf("%s: %w", path, ErrEmbedsSource)
 	case hasStatus(err, http.StatusNotFound) && e.miss.upstreamDown != "":
@@ -124,8 +140,11 @@ func (c *Client) Symbol(ctx context.Context, method, path string, header http.He
 	case hasStatus(err, http.StatusNotFound):
 		return nil, fmt.Errorf("%s: %w", path, &e.miss.MissError)
 	case hasStatus(err, http.StatusUnauthorized):
-		return nil, errmsg.New(ErrRefused, remedy.Say("run `symkeep login`, or set SYMKEEP_TOKEN or --token-file"),
-			"%s: the token is missing, invalid or expired", c.base)
+		why := errors.New("the token is missing, invalid or expired")
+		if e.miss.token != "" {
+			why = e.miss.token
+		}
+		return nil, errmsg.New(ErrRefused, remedy.Say("run `symkeep login`, or set SYMKEEP_TOKEN or --token-file"), "%s: %w", c.base, why)
 	}
 	return resp, err
 }

@@ -131,6 +131,7 @@ func (c *caller) send(req *http.Request) (*http.Response, error) {
 	defer resp.Body.Close()
 	e := c.readError(resp)
 	e.Node = cmp.Or(e.Node, resp.Header.Get(HeaderNode))
+	e.isOnlyNode = resp.Header.Get(HeaderOnlyNode) != ""
 	switch {
 	case resp.Header.Get(HeaderNode) == "":
 		through, bypass := c.through(req)

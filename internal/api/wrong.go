@@ -48,12 +48,13 @@ func (c *Client) belongs(h http.Header, cluster catalog.ClusterID) error {
 }
 
 // refusedTLS returns an ErrWrongServer that says why a node and this machine cannot use https, or nil for other errors.
-func refusedTLS(err error) error {
+func (c *caller) refusedTLS(err error) error {
 	if certificate, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return errmsg.New(ErrWrongServer, certificateRemedy(certificate.Err), "its certificate is not trusted: %v", certificate.Err)
 	}
-	if strings.Contains(err.Error(), "tls: unrecognized name") { // net/http has no type for an alert
-		return errmsg.New(ErrWrongServer, remedy.Say("use http://, or start the node with --tls-cert"), "it has no certificate for HTTPS")
+	hasNoCertificate := strings.Contains(err.Error(), "tls: unrecognized name") // net/http has no type for an alert
+	if hasNoCertificate || errors.Is(err, http.ErrSchemeMismatch) {
+		return errmsg.New(ErrWrongServer, remedy.Say("use http://%s", strings.TrimPrefix(c.base, "https://")), "this port does not use HTTPS")
 	}
 	return nil
 }

@@ -1,6 +1,10 @@
 package peerapi
 
-import "context"
+import (
+	"context"
+
+	"symkeep/internal/render/remedy"
+)
 
 // A BucketTest asks a node to write, read, list and delete an object in a bucket.
 type BucketTest struct {
@@ -17,7 +21,10 @@ type BucketTest struct {
 type BucketTestResult struct {
 	Versioned bool   `json:"versioned"`
 	Expires   string `json:"expires,omitempty"` // names a lifecycle rule that deletes objects
-	Error     string `json:"error,omitempty"`
+	Error     string `json:"error,omitempty"`   // the text and the remedy as one line
+
+	Text   string        `json:"text,omitempty"`
+	Remedy remedy.Remedy `json:"remedy,omitzero"`
 
 	SameDisk       bool `json:"same_disk,omitempty"`       // the directory is on the disk of the node's data
 	OtherDirectory bool `json:"other_directory,omitempty"` // the test has failed because the node's directory lacks the witness

@@ -15,7 +15,6 @@ var reasonClauses = map[catalog.Reason]string{
 	catalog.ReasonSameCode:      "debuggers get that file, which has the same code",
 	catalog.ReasonNoCode:        "this is normal for a binary without code",
 	catalog.ReasonNothingServed: "this is an error because no file in the package can be served",
-	catalog.ReasonNoLines:       "this is an error because no binary in the package has line information, unless you pass --allow " + CodeNoLines,
 }
 
 // addReason records why a finding has another severity than usual.
@@ -28,7 +27,7 @@ func addReason(f *catalog.Finding, reason catalog.Reason) {
 func makeInfo(f *catalog.Finding, reason catalog.Reason) {
 	old := f.Reason()
 	saysTheSame := old == catalog.ReasonRuntime && reason == catalog.ReasonSystem
-	if old == catalog.ReasonNothingServed || old == catalog.ReasonNoLines || saysTheSame {
+	if old == catalog.ReasonNothingServed || saysTheSame {
 		f.RemoveClause(reasonClauses[old])
 	}
 	f.Severity, f.Policy = catalog.Info, ""

@@ -69,16 +69,24 @@ func (p *pkg) requireSomeLines() {
 		} else {
 			text, cause := f.whyNoLines(f.without)
 			f.addMissingLines(CodeNoLines, text, cause)
+			adviseAllow(f.last())
 		}
 		finding := f.last()
 		finding.Severity = catalog.Error
-		addReason(finding, catalog.ReasonNoLines)
+		finding.Facts.Reason = catalog.ReasonNoLines
 		for _, k := range f.keysOfLines() { // one part is enough, so all keys are alternatives
 			if k.Valid() == nil {
 				p.needs = append(p.needs, Need{File: f.No, Code: CodeNoLines, Key: k, Lines: true})
 			}
 		}
 	}
+}
+
+// adviseAllow makes --allow the way out that a finding names, instead of an accepted gap.
+func adviseAllow(f *catalog.Finding) {
+	parts := f.Parts("").Accepting("")
+	parts.Advice += "; to push without line information, pass --allow " + CodeNoLines
+	f.SetParts(parts)
 }
 
 // keysOfLines returns the keys under which an earlier package may have line information for f.

@@ -10,6 +10,10 @@ import (
 	"symkeep/internal/validate"
 )
 
+func namesOneWayOut(f catalog.Finding) bool {
+	return strings.HasSuffix(f.Parts("").Advice, "--allow GEN-NOLINES") && strings.Count(f.Message, "--allow") == 1 && !strings.Contains(f.Message, "release accept")
+}
+
 func TestSomeLines(t *testing.T) {
 	elf := func(path, fixture string) validate.File { return file(path, parserData(t, "elf", fixture)) }
 	image := symfiletest.PE{Records: []symfiletest.CodeView{{GUID: guid, Age: 2, Path: "app.pdb"}}}.Bytes()
@@ -56,6 +60,8 @@ func TestSomeLines(t *testing.T) {
 				switch {
 				case fails && slices.ContainsFunc(f.Findings, repeats):
 					t.Errorf("%s has the findings %v, want no warning that repeats the error", tt.files[i].Path, codes(rep, i))
+				case fails && !slices.ContainsFunc(f.Findings, namesOneWayOut):
+					t.Errorf("%s has the findings %+v, want --allow as the only way out", tt.files[i].Path, f.Findings)
 				case fails:
 					got = append(got, tt.files[i].Path)
 				case !slices.Equal(codes(rep, i), codes(without, i)):

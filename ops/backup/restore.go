@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -58,7 +60,7 @@ func restoreCommand(env ops.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = ops.Printer{Env: env, JSON: json}.Print(r, func(w io.Writer) error { return writeRestored(w, r) })
+			err = ops.Printer{Env: env, JSON: json}.Print(r, func(w io.Writer) error { return writeRestored(w, r, absentBlobDir(req)) })
 			if err == nil && r.Lacks() {
 				err = &ops.ExitError{Code: ops.ExitFailure}
 			}
@@ -148,9 +150,21 @@ func needFolders(dirs []string) error {
 	return nil
 }
 
-func writeRestored(w io.Writer, r api.RestoreResult) error {
+// absentBlobDir returns the directory in which the restore of a file has looked for blobs by default, if it doesn't exist.
+func absentBlobDir(req api.RestoreRequest) string {
+	if len(req.Blobs) > 0 || source.IsBucket(req.Source) {
+		return ""
+	}
+	dir := api.BlobsNextTo(req.Source)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return dir
+}
+
+func writeRestored(w io.Writer, r api.RestoreResult, absentDir string) error {
 	_, err := fmt.Fprintf(w, "%s is node %s of the new cluster %s\n", r.DataDir, r.Node, r.ClusterID)
-	writeContents(w, r)
+	writeContents(w, r, absentDir)
 	writeLaterChanges(w, r.Later)
 	if r.RetentionPaused {
 		fmt.Fprintf(w, "%s: %s\n", render.RetentionPaused, render.ResumeRetention)
@@ -165,8 +179,8 @@ func writeRestored(w io.Writer, r api.RestoreResult) error {
 	return err
 }
 
-// writeContents says what a backup contains, and what is missing.
-func writeContents(w io.Writer, r api.RestoreResult) {
+// writeContents says what a backup contains, and what is missing. absentDir is the result of absentBlobDir.
+func writeContents(w io.Writer, r api.RestoreResult, absentDir string) {
 	b := r.Blobs
 	fmt.Fprintf(w, "catalog of cluster %s at index %d, saved %s\n", r.From, r.Index, render.Stamp(r.Created))
 	for _, why := range r.Skipped {
@@ -189,7 +203,7 @@ func writeContents(w io.Writer, r api.RestoreResult) {
 	writeMore(w, b.Missing+b.Damaged-20)
 	fmt.Fprintf(w, "%d of %d good packages have all files; %s expired, %s to validate again, %s dropped\n",
 		r.Servable, r.Packages, render.Count(int64(r.Expired), "upload"), render.Count(int64(r.Requeued), "package"), render.Count(int64(r.Notices), "mail"))
-	writeIncomplete(w, r)
+	writeIncomplete(w, r, absentDir)
 	if n := len(r.Purged); n > 0 {
 		writePackages(w, "purged", r.Purged)
 		fmt.Fprintf(w, "PURGED: the restore brings back %s purged after the backup was saved: run "+
@@ -252,12 +266,15 @@ func writeLeftBehind(w io.Writer, r api.RestoreResult) {
 }
 
 // writeIncomplete names the packages that lack files, and says what to do.
-func writeIncomplete(w io.Writer, r api.RestoreResult) {
+func writeIncomplete(w io.Writer, r api.RestoreResult, absentDir string) {
 	lack := r.Packages - r.Servable
 	if lack == 0 {
 		return
 	}
 	advice := "push these builds again, or restore again into an empty directory, with every blob directory in --blobs"
+	if absentDir != "" && r.Bucket == "" {
+		advice = "the directory " + absentDir + " does not exist\nhint: restore again into an empty directory, and pass the backup's blobs directory with --blobs"
+	}
 	if r.BucketError != "" {
 		advice += "; if the files are still in the backup location, the nodes will read them from there"
 	}

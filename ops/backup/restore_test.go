@@ -34,7 +34,7 @@ func TestRestoreIncomplete(t *testing.T) {
 	}{
 		{"whole", 3, "--blobs=" + t.TempDir(), 0, ""},
 		{"a package lacks files", 2, "--blobs=" + t.TempDir(), 1, "INCOMPLETE: files of 1 good package are missing"},
-		{"catalog alone", 0, "--blobs=", 1, "INCOMPLETE: files of 3 good packages are missing"},
+		{"catalog alone", 0, "--blobs=", 1, "INCOMPLETE: files of 3 good packages are missing: the directory blobs does not exist\nhint: restore again"},
 	} {
 		var out bytes.Buffer
 		root := backup.Command(ops.Env{Stdout: &out, Stderr: io.Discard, Offline: restorer{result: api.RestoreResult{Packages: 3, Servable: tt.servable}}})

@@ -33,7 +33,7 @@ func (r *run) verifyBucket(ctx context.Context, req api.RestoreRequest) error {
 	}
 	out := bucketResult{OK: !restored.Lacks(), Restore: restored}
 	err = ops.Printer{Env: r.env, JSON: r.json}.Print(out, func(w io.Writer) error {
-		writeContents(w, restored)
+		writeContents(w, restored, "")
 		verdict := restored.Object + " is valid: a restore would serve every file"
 		if !out.OK {
 			verdict = "verification failed: a restore would have the problems above"

@@ -26,6 +26,8 @@ import (
 // maxSummaryLines limits the lines about missing files.
 const maxSummaryLines = 5
 
+var loginForSources = remedy.Say("run `symkeep login` with a token that may read source files")
+
 // A sessionSummary tells the user, after the debugger has exited, which of the team's files it didn't get.
 type sessionSummary struct {
 	env     ops.Env
@@ -56,6 +58,10 @@ func (s sessionSummary) print(ctx context.Context) {
 	for _, line := range lines {
 		render.Wrap(s.env.Stderr, "warning: ", line)
 	}
+	wasRefused := func(m *module) bool { return !m.foreign && m.Missing[0].isRefusal }
+	if slices.ContainsFunc(incomplete(s.modules), wasRefused) {
+		render.Wrap(s.env.Stderr, "hint: ", loginForSources.Text)
+	}
 	if others > 0 && served == 0 && len(lines) == 0 && s.modules == nil {
 		render.Wrap(s.env.Stderr, "note: ", "the server has none of the files that were requested, which is normal for system libraries")
 	}
@@ -74,9 +80,11 @@ func (s sessionSummary) moduleOf(k symid.Key) *module {
 func (s sessionSummary) printFailures(failures []problem) {
 	var embedded, refused, broken []problem
 	for _, p := range failures {
-		switch {
+		switch invalid, isInvalid := errors.AsType[api.TokenError](p.err); {
+		case isInvalid:
+			refused = append(refused, problem{p.key, errmsg.Advise(invalid, remedy.Say("run `symkeep login` with a valid token"))})
 		case errors.Is(p.err, api.ErrEmbedsSource):
-			embedded = append(embedded, problem{p.key, errmsg.New(nil, remedy.Say("run `symkeep login` with a token that may read source files"), "%w", api.ErrEmbedsSource)})
+			embedded = append(embedded, problem{p.key, errmsg.New(nil, loginForSources, "%w", api.ErrEmbedsSource)})
 		case errors.Is(p.err, api.ErrRefused):
 			refused = append(refused, p)
 		default:
@@ -113,9 +121,6 @@ func (s sessionSummary) describeModules() (lines []string) {
 		what, why := row[1], row[2]
 		if m.Missing[0].isMiss {
 			why = cmp.Or(m.why, why)
-		}
-		if m.Missing[0].isRefusal {
-			why += "; run `symkeep login` with a valid one"
 		}
 		lines = append(lines, fmt.Sprintf("%s lacks its %s: %s", m.Name, what, why))
 	}

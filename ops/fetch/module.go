@@ -324,7 +324,9 @@ func (f *fetcher) need(ctx context.Context, m *module, as role, r request) (*fil
 const reasonNotFound = "not on the server"
 
 func lackOf(as role, err error) lack {
-	switch {
+	switch invalid, isInvalid := errors.AsType[api.TokenError](err); {
+	case isInvalid:
+		return lack{Role: as, Reason: invalid.Error(), isRefusal: true}
 	case errors.Is(err, api.ErrUpstreamDown):
 		return lack{Role: as, Reason: "not on the server, and an upstream is down", Retry: true}
 	case errors.Is(err, api.ErrEmbedsSource):

@@ -67,6 +67,9 @@ func refuse(rc *fasthttp.RequestCtx) {
 	case !ok:
 		symhttp.Empty(rc, http.StatusUnauthorized)
 		rc.Response.Header.Set("WWW-Authenticate", symhttp.Challenge)
+		if err := gate.DebuggerTokenError(rc); err != nil {
+			rc.Response.Header.Set(api.HeaderTokenError, err.Error())
+		}
 	case version >= 186:
 		symhttp.Empty(rc, http.StatusNotAcceptable)
 	default:

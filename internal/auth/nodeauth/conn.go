@@ -24,14 +24,22 @@ const tlsRecord = 0x16
 // protocol keeps other TLS servers of a node, which show the same certificate, from being taken for this one.
 const protocol = "symkeep-peer"
 
-// copyKey is what an operator does about a node with a missing or wrong key.
-const copyKey = "copy security/cluster.key from a member's data directory (pass it to a new node with --cluster-key-file, or put it in an existing member's data directory)"
+// giveKey is what an operator does about a caller with a missing or wrong key.
+var giveKey = remedy.Say("if the connecting node belongs to this cluster, give it a copy of security/cluster.key from a member's data directory")
+
+// CopyKey says how this node gets the key of its cluster. k may be nil.
+func (k *Keys) CopyKey() remedy.Remedy {
+	if k == nil || k.cluster() == "" {
+		return remedy.Say("copy security/cluster.key from a member's data directory, and pass it with --cluster-key-file")
+	}
+	return remedy.Say("if both nodes belong to one cluster, copy security/cluster.key from a working member to %s", k.Path())
+}
 
 // ErrKey is wrapped by errors about connections between nodes that do not have the same cluster key.
 var ErrKey = errors.New("cluster key")
 
 // ErrPlain is the ErrKey of a connection without a key to a node that demands one.
-var ErrPlain = errmsg.New(ErrKey, remedy.Say("if the connecting node belongs to it, %s", copyKey), "this cluster requires nodes to authenticate")
+var ErrPlain = errmsg.New(ErrKey, giveKey, "this cluster requires nodes to authenticate")
 
 // Dial returns conn, just connected to a node, as a connection that is authenticated if this node uses a key. The
 // other end must be the node named, unless that is empty. On an error conn is closed.
@@ -73,7 +81,7 @@ func (k *Keys) verifyMember(cs tls.ConnectionState, m *material, want catalog.No
 	cluster, node, _, err := identify(cs, m.authorities)
 	switch ours := k.cluster(); {
 	case errors.Is(err, errOtherKey):
-		return errmsg.New(ErrKey, remedy.Say("if this node's key is the wrong one, %s", copyKey), "node at %s has a different cluster key", addr)
+		return errmsg.New(ErrKey, k.CopyKey(), "node at %s has a different cluster key", addr)
 	case err != nil:
 		return fmt.Errorf("node at %s: %w", addr, err)
 	case cluster != "" && ours != "" && cluster != ours:
@@ -182,9 +190,9 @@ func explainAccept(addr net.Addr, refused, err error) error {
 	var alert *net.OpError
 	switch {
 	case errors.Is(refused, errOtherKey):
-		return errmsg.New(ErrKey, remedy.Say("if it belongs to this cluster, %s", copyKey), "node at %s has a different cluster key", addr)
+		return errmsg.New(ErrKey, giveKey, "node at %s has a different cluster key", addr)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return errmsg.New(ErrKey, remedy.Say("if it belongs to this cluster, %s", copyKey),
+		return errmsg.New(ErrKey, giveKey,
 			"node at %s rejected this node's certificate: it has a different cluster key, or expects another node at this address", addr)
 	}
 	return fmt.Errorf("node at %s: %w", addr, err)

@@ -46,8 +46,8 @@ func (a Access) CheckWritable(u URL) error {
 	}
 	return &failure{
 		kind:   ErrRefused,
-		text:   fmt.Sprintf("a node writes only to the directory in its own --backup-dir setting, which is %s here", cmp.Or(a.Directory.dir, "empty")),
-		advice: fmt.Sprintf("to use %s, set SYMKEEP_BACKUP_DIR to that path on every node, and restart them", u),
+		text:   fmt.Sprintf("cannot write to %s, because the node's --backup-dir is %s", u, cmp.Or(a.Directory.dir, "not set")),
+		advice: "set --backup-dir (SYMKEEP_BACKUP_DIR) to that path on every node, and restart them",
 	}
 }
 

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -165,31 +164,33 @@ func (b *Bucket) explain(ctx context.Context, verb, key string, err error) error
 	}
 	text := fmt.Sprintf("%s %q in %s: %.600s", verb, key, place, printable(b.credentials.redact(f.text)))
 	advice := fmt.Sprintf("%.600s", printable(b.credentials.redact(f.advice)))
-	if rights := b.rightsAdvice(verb); rights != "" && errors.Is(f, errDenied) {
-		advice += ". " + rights
-	}
-	mayBeFull := errors.Is(f, errDenied) || errors.Is(f, errInternal) // some servers have no error code for a full bucket
-	if verb == "write" && mayBeFull && !strings.HasPrefix(key, probePrefix) {
-		advice = cmp.Or(advice, "check the storage server") + ". If the bucket is full, " + fullAdvice
+	isProbe := strings.HasPrefix(key, probePrefix)
+	mayBeFull := verb == "write" && !isProbe // some servers have no error code for a full bucket
+	switch rights := b.rightsAdvice(verb, isProbe); {
+	case errors.Is(f, errDenied) && rights != "":
+		advice = rights
+	case errors.Is(f, errDenied) && mayBeFull:
+		advice = "check that the credentials still have write permissions. If the bucket is full, " + fullAdvice
+	case errors.Is(f, errInternal) && mayBeFull:
+		advice = "check the storage server. If the bucket is full, " + fullAdvice
 	}
 	return &failure{kind: f.kind, text: text, advice: advice}
 }
 
-// rightsAdvice names the reasons for a 403 that an operator would not think of.
-func (b *Bucket) rightsAdvice(verb string) string {
+// rightsAdvice returns the remedy for a 403 if the settings suggest a reason that an operator would not think of.
+func (b *Bucket) rightsAdvice(verb string, isProbe bool) string {
 	kms := b.url.Encrypts() && b.url.encryption.sse != "AES256"
 	switch {
 	case b.url.isAzure() && b.access.Role:
-		return "Assign the Storage Blob Data Contributor role to the identity; this can take a few minutes to take effect"
+		return "assign the Storage Blob Data Contributor role to the identity, which can take a few minutes to take effect"
 	case b.url.isAzure():
 		return ""
 	case verb == "read" && kms:
-		return "They also need kms:Decrypt for the KMS key"
+		return "check that the credentials have read and list permissions, and kms:Decrypt for the KMS key"
 	case verb == "write" && kms:
-		return "They also need kms:GenerateDataKey and kms:Decrypt for the KMS key, and the bucket " +
-			"policy may require different sse and kms values in the URL"
-	case verb == "write":
-		return "If the bucket policy requires encryption, add sse=AES256 to the URL, or kms=ARN with the full ARN of a key in the bucket's account"
+		return "check that the policies allow writing with the URL's sse and kms values, and kms:GenerateDataKey and kms:Decrypt for the KMS key"
+	case verb == "write" && isProbe && !b.url.Encrypts(): // a bucket that has passed the probe needs no encryption
+		return "check that the credentials have write permissions, and whether the bucket policy requires sse=AES256 or kms=ARN in the URL"
 	}
 	return ""
 }

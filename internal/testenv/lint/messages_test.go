@@ -34,7 +34,7 @@ var otherReaders = map[string]string{
 	"internal/store/bucket/azure_identity.go tokenFailure": "shortens an error of the Azure SDK",
 	"internal/webui/find_private.go withoutMessages":       "removes the message of a program that has crashed",
 	"internal/webui/find_private.go repeatsMessage":        "finds the message of a program that has crashed",
-	"node/internal/cluster/gossip/gossip.go joinReason":    "shortens an error of memberlist",
+	"node/internal/cluster/gossip/join.go joinReason":      "shortens an error of memberlist",
 	"symhttp/conns/certificate.go parse":                   "explains an error of crypto/tls",
 
 	// Texts of users.
@@ -44,6 +44,7 @@ var otherReaders = map[string]string{
 
 	// Values in our messages, whatever the words around them are.
 	"agent/text.go reasonKind":                               "ignores numbers when it compares two errors",
+	"internal/api/errors.go namesNode":                       "looks for the name of a node, in order not to repeat it",
 	"internal/catalog/finding_message.go Accepting":          "fills in a placeholder",
 	"internal/catalog/finding_message.go Parts":              "removes the file name that its caller passes",
 	"internal/catalog/finding_message.go RemoveClause":       "removes the clause that its caller has added",

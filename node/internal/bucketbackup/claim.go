@@ -85,9 +85,12 @@ func checkCold(ctx context.Context, store *repo.Store, set catalog.BucketSetting
 	return nil
 }
 
-// rejection converts a bucket error into a catalog.ErrConflict that names this node. If the original error were wrapped, the
-// client would mistake it for an outage of the node.
+// rejection converts a bucket error into a catalog.ErrConflict that names this node if there are several. If the original error were
+// wrapped, the client would mistake it for an outage of the node.
 func (s *Service) rejection(err error) error {
+	if len(s.Members.All()) == 1 {
+		return errmsg.Errorf(catalog.ErrConflict, "%v", explainTimeout(err))
+	}
 	return errmsg.Errorf(catalog.ErrConflict, "node %s: %v", s.Members.NameOf(s.Self), explainTimeout(err))
 }
 
@@ -137,7 +140,7 @@ func (s *Service) testFromMember(ctx context.Context, m catalog.Member, t peerap
 	case m.ID == s.Self:
 		return s.TestBucket(ctx, t)
 	case !s.Cluster.Alive(m.ID):
-		return peerapi.BucketTestResult{}, errmsg.New(nil, remedy.Say("start it, or remove it from the cluster"), "the node is down")
+		return peerapi.BucketTestResult{}, errors.New("the node is down")
 	}
 	ctx, cancel := context.WithTimeout(ctx, testTimeout(t)+firstRetry)
 	defer cancel()
@@ -157,25 +160,32 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 	test := func(ctx context.Context, m catalog.Member) (peerapi.BucketTestResult, error) {
 		return s.testFromMember(ctx, m, t)
 	}
-	var failed []string
+	var silent, failed []string
+	var advice remedy.Remedy
 	traits := bucket.Traits{Versioned: true}
 	for a := range members.Ask(ctx, s.Members.All(), test) {
 		if a.Err != nil && kind == claimTakeOver { // the member checks the bucket itself when it is back
 			continue
 		}
 		if a.Err != nil {
-			a.Value.Error = errmsg.Line(a.Err)
+			silent = append(silent, a.Member.Name)
 		}
 		if a.Value.Error != "" {
-			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, a.Value.Error))
+			failed = append(failed, fmt.Sprintf("node %s: %s", a.Member.Name, cmp.Or(a.Value.Text, a.Value.Error)))
+			advice = cmp.Or(advice, a.Value.Remedy)
 		}
 		traits.Versioned = traits.Versioned && a.Value.Versioned
 		traits.Expires = cmp.Or(traits.Expires, a.Value.Expires)
 		traits.SameDisk = traits.SameDisk || a.Value.SameDisk
 	}
 	slices.Sort(failed)
-	if len(failed) > 0 {
-		return traits, errmsg.Errorf(catalog.ErrConflict, "the backup test failed, so nothing was changed: %s", strings.Join(failed, "; "))
+	slices.Sort(silent)
+	switch {
+	case len(failed) > 0:
+		return traits, errmsg.New(catalog.ErrConflict, advice, "the backup test failed, so nothing was changed: %s", strings.Join(failed, "; "))
+	case len(silent) > 0:
+		return traits, errmsg.New(catalog.ErrConflict, remedy.Say("start the nodes that are down, or remove them if they are permanently lost"),
+			"nothing was changed, because every node must test the backup location, and %s did not respond", strings.Join(silent, ", "))
 	}
 	return traits, nil
 }
@@ -184,7 +194,10 @@ func (s *Service) testFromAllMembers(ctx context.Context, t peerapi.BucketTest, 
 func (s *Service) TestBucket(ctx context.Context, t peerapi.BucketTest) (peerapi.BucketTestResult, error) {
 	traits, err := s.test(ctx, t)
 	if err != nil {
-		return peerapi.BucketTestResult{Error: errmsg.Line(explainTimeout(err)), OtherDirectory: errors.Is(err, errOtherDirectory)}, nil
+		explained := explainTimeout(err)
+		return peerapi.BucketTestResult{
+			Error: errmsg.Line(explained), Text: explained.Error(), Remedy: errmsg.RemedyOf(explained), OtherDirectory: errors.Is(err, errOtherDirectory),
+		}, nil
 	}
 	return peerapi.BucketTestResult{Versioned: traits.Versioned, Expires: traits.Expires, SameDisk: traits.SameDisk}, nil
 }

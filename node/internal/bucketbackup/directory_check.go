@@ -63,12 +63,12 @@ func (s *Service) checkRelated(ctx context.Context, store *repo.Store, own catal
 	return err
 }
 
-// adviseOnSetting adds the other way to resolve a difference between this node's directory and the cluster's.
+// adviseOnSetting assumes that an operator who has given this node another directory than the cluster's wants to move the backups.
 func (s *Service) adviseOnSetting(err error) error {
 	if dir := s.ownDirectory(); dir != "" {
-		return errmsg.Advise(err, remedy.Say("%s; to move the backups instead, run `symkeep bucket set %s`", errmsg.RemedyOf(err), datadir.Quote(dir)))
+		return errmsg.Advise(err, remedy.Say("to move the backups, give every node that setting and run `symkeep bucket set %s`", datadir.Quote(dir)))
 	}
-	return errmsg.Advise(err, remedy.Say("%s; to stop the backups instead, run `symkeep bucket remove`", errmsg.RemedyOf(err)))
+	return err
 }
 
 // compareWithLeader asks the leader for an object that this node has just written, and records the answer in store.Astray. If the leader

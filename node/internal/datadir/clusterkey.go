@@ -91,6 +91,9 @@ type KeyUser struct {
 	Cluster func() catalog.ClusterID // empty before it joins one
 	Member  bool                     // the node has been in a cluster, because its catalog lists members
 	Single  bool                     // it is the only one
+
+	// CheckJoin returns an error if the join addresses lead to another cluster, whose key a single node must not store. It may be nil.
+	CheckJoin func() error
 }
 
 // OpenKeys reads the keys in the data directory. If the node has not been in a cluster, or is its only member, OpenKeys stores the key that
@@ -116,7 +119,7 @@ func OpenKeys(c KeyConfig, n KeyUser, log *slog.Logger) (*nodeauth.Keys, *Confin
 			err = confinement.lift()
 		}
 	case n.Single && !keys.Ring().Secure() && c.WantsKey():
-		err = c.keySingleNode(keys, confinement, log)
+		err = c.keySingleNode(keys, n, confinement, log)
 	default:
 		err = c.checkMember(keys, log)
 	}
@@ -144,8 +147,11 @@ func (c KeyConfig) keyNewNode(keys *nodeauth.Keys, n KeyUser, log *slog.Logger) 
 }
 
 // keySingleNode gives the only member of a cluster its first key. The node requires tokens once it leads.
-func (c KeyConfig) keySingleNode(keys *nodeauth.Keys, confinement *Confinement, log *slog.Logger) error {
+func (c KeyConfig) keySingleNode(keys *nodeauth.Keys, n KeyUser, confinement *Confinement, log *slog.Logger) error {
 	given, err := c.configuredKey()
+	if given != nil && n.CheckJoin != nil {
+		err = n.CheckJoin()
+	}
 	if err != nil {
 		return err
 	}
@@ -175,16 +181,22 @@ func createKey(keys *nodeauth.Keys, log *slog.Logger) error {
 // checkMember returns an error or logs a message if the flags of a node that has been in a cluster do not fit its keys. It
 // does not change the keys.
 func (c KeyConfig) checkMember(keys *nodeauth.Keys, log *slog.Logger) error {
+	_, err := os.Stat(filepath.Join(filepath.Dir(keys.Path()), nodeauth.AuthorityFile))
+	hadKey := err == nil // that file is derived from the key
 	switch {
 	case keys.Ring().Secure():
 		if c.Insecure {
 			log.Info("ignoring --insecure-cluster because this cluster has a key")
 		}
+	case c.Reachable() && !c.Insecure && hadKey:
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("copy it from another member"), "the cluster key %s is missing", keys.Path())
 	case c.Reachable() && !c.Insecure:
-		return errmsg.New(catalog.ErrInvalid, remedy.Say("if other members have a key, copy it to %s; if not, start the node with --insecure-cluster, then run `symkeep cluster secure`", keys.Path()),
-			"peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key", c.PeerAddr, c.GossipAddr)
+		return errmsg.New(catalog.ErrInvalid, remedy.Say("start the node with --insecure-cluster, then run `symkeep cluster secure`"),
+			"peer-addr %q or gossip-addr %q is reachable from other hosts, but this node has no cluster key in %s", c.PeerAddr, c.GossipAddr, keys.Path())
+	case hadKey:
+		log.Warn("the cluster key is missing: copy it from another member", "path", keys.Path())
 	case c.Secure || c.File != "" || c.Text != "":
-		log.Warn("ignoring --secure and --cluster-key-file because this node belongs to a cluster without a key: run `symkeep cluster secure`, or copy the key if other members have one", "path", keys.Path())
+		log.Warn("ignoring --secure and --cluster-key-file because this node belongs to a cluster without a key: run `symkeep cluster secure`")
 	case c.Reachable():
 		log.Warn("nodes do not authenticate each other: run `symkeep cluster secure` (no restart is needed)")
 	case c.WantsKey():

@@ -126,6 +126,11 @@ func TestMember(t *testing.T) {
 	if secure, log := openKeys(t, c, true); !secure || !strings.Contains(log, "ignoring --insecure-cluster") {
 		t.Errorf("a member with a key and --insecure-cluster: with a key %t, want true; the log: %s", secure, log)
 	}
+	c.Insecure = false
+	os.Remove(filepath.Join(c.DataDir, "security", nodeauth.KeyFile))
+	if _, log := openKeys(t, c, true); !strings.HasSuffix(log, "is missing; copy it from another member") {
+		t.Errorf("a member that has lost its key: %s, want only the advice to copy it", log)
+	}
 }
 
 // TestOutdatedAuthorityFile starts a member whose ca.crt is missing, or has only the authority that earlier versions wrote.

@@ -240,7 +240,7 @@ func (in *inspection) storage(l *checklist) string {
 		s.add(v.member.Name, v.state, v.status.Disk)
 	}
 	if text := s.shortage(); text != "" && in.status.Leader != "" {
-		l.add(api.CheckError, "", storageAdvice, "%s", text)
+		l.add(api.CheckError, "", s.advice(), "%s", text)
 	}
 	return fmt.Sprintf("%s can store pushed files, and a push needs %d", render.Count(len(s.can), "node"), s.need)
 }

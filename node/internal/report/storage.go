@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,8 +10,6 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
-	"symkeep/internal/errmsg"
-	"symkeep/internal/render/remedy"
 	"symkeep/internal/store/blobstore"
 	"symkeep/node/internal/cluster/members"
 )
@@ -21,6 +20,7 @@ type storage struct {
 	need   int      // members that have to store each file
 	can    []string // names
 	cannot []string // names with the reason
+	down   int      // how many of them have not answered
 }
 
 // storageOf returns the storage of the nodes in a status.
@@ -37,6 +37,7 @@ func (s *storage) add(name, state string, disk api.DiskStatus) {
 	switch blobstore.Level(disk.Level) {
 	case "":
 		s.cannot = append(s.cannot, name+" is "+state)
+		s.down++
 	case blobstore.LevelNoIngest, blobstore.LevelReadOnly:
 		s.cannot = append(s.cannot, fmt.Sprintf("the disk on %s is %s", name, fullness(disk)))
 	default:
@@ -57,11 +58,16 @@ func (s *storage) shortage() string {
 		able = "only " + strings.Join(s.can, " and ")
 	}
 	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %d nodes, but %s can store them, because %s",
-		s.need, able, strings.Join(s.cannot, ", and "))
+		s.need, able, strings.Join(slices.Sorted(slices.Values(s.cannot)), ", and "))
 }
 
-// storageAdvice says what to do about a shortage.
-const storageAdvice = "start the nodes that are down (or remove them if they are permanently lost), free or add disk space, for example with `symkeep package purge`, or add a node"
+// advice says what to do about a shortage.
+func (s *storage) advice() string {
+	if s.spare()+s.down >= 0 {
+		return "start the nodes that are down, or remove them if they are permanently lost"
+	}
+	return blobstore.FullAdvice
+}
 
 const (
 	storagePatience = 3 * time.Second // for all members to answer
@@ -87,13 +93,10 @@ func (r *Reporter) storageError(ctx context.Context) error {
 			return nil
 		}
 		for a := range members.Ask(ctx, some, r.members.AwaitStatus) {
-			switch {
-			case a.Err == nil:
+			if a.Err == nil {
 				s.add(a.Member.Name, "alive", a.Value.Disk)
-			case r.members.Alive(a.Member.ID):
-				s.add(a.Member.Name, "silent", api.DiskStatus{})
-			default:
-				s.add(a.Member.Name, "dead", api.DiskStatus{})
+			} else {
+				s.add(a.Member.Name, "not responding", api.DiskStatus{})
 			}
 			if s.spare() >= 0 {
 				return nil
@@ -101,7 +104,7 @@ func (r *Reporter) storageError(ctx context.Context) error {
 		}
 	}
 	if text := s.shortage(); text != "" {
-		return errmsg.New(nil, remedy.Say(storageAdvice), "%s", text)
+		return errors.New(text) // a client adds the remedy of its refused request
 	}
 	return nil
 }

@@ -2,12 +2,15 @@ package founding
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"sync"
 	"time"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
+	"symkeep/internal/sys/sleep"
+	"symkeep/node/internal/cluster/gossip"
 	"symkeep/node/internal/cluster/leader"
 	"symkeep/node/internal/datadir"
 )
@@ -74,4 +77,27 @@ func (s *Service) Mistaken() error {
 		return errmsg.Errorf(catalog.ErrUnavailable, "members of another cluster list node %s as a member", s.cfg.Name)
 	}
 	return errmsg.Errorf(catalog.ErrUnavailable, "node %s has just created a cluster, and needs a few seconds to verify that it is not a member of another one", s.cfg.Name)
+}
+
+// joinCheckEvery is the interval of RunJoinCheck.
+const joinCheckEvery = 30 * time.Second
+
+// RunJoinCheck logs an error if this node is the only member of its cluster, and a join address leads to another one. The node keeps
+// running, because anybody at that address can claim so.
+func (s *Service) RunJoinCheck(ctx context.Context) error {
+	seeds := s.cfg.Gossip.Seeds()
+	for len(seeds) > 0 && s.cfg.Catalog.MemberCount() <= 1 {
+		for seed, responses := range s.cfg.Gossip.Survey(ctx, seeds) {
+			for _, r := range responses {
+				if own := s.cfg.ClusterID(); r.Cluster != "" && r.Cluster != own {
+					s.cfg.Logger.Error("this node cannot join, and keeps running as its own cluster", "err", gossip.OtherCluster(seed, r.Cluster, own))
+					return nil
+				}
+			}
+		}
+		if !sleep.For(ctx, joinCheckEvery) {
+			break
+		}
+	}
+	return nil
 }

@@ -12,7 +12,6 @@
 package gossip
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log"
@@ -20,7 +19,6 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -258,37 +256,6 @@ func (g *Gossip) SetMeta(edit func(*Meta)) error {
 	default:
 	}
 	return nil
-}
-
-// Join exchanges state with the nodes at the gossip addresses, one after the
-// other, and returns how many answered. It fails if none did.
-func (g *Gossip) Join(ctx context.Context, addrs []string) (int, error) {
-	n := 0
-	var errs []error
-	for _, a := range addrs {
-		if ctx.Err() != nil {
-			return n, ctx.Err()
-		}
-		if _, err := g.current.Load().Join([]string{a}); err != nil {
-			errs = append(errs, fmt.Errorf("gossip: join %s: %s", a, joinReason(err)))
-			continue
-		}
-		n++
-	}
-	if n > 0 {
-		return n, nil
-	}
-	return 0, errors.Join(errs...)
-}
-
-// joinReason takes the reason out of the list of one item that memberlist v0.6.0 makes of it.
-func joinReason(err error) string {
-	_, item, listed := strings.Cut(err.Error(), "* failed to join ")
-	_, reason, named := strings.Cut(item, ": ")
-	if !listed || !named {
-		return err.Error()
-	}
-	return strings.TrimSpace(reason)
 }
 
 // Leave tells the others that this node goes for good, waiting up to timeout

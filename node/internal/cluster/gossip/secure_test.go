@@ -48,8 +48,11 @@ func TestSecure(t *testing.T) {
 			c := start(t, gossip.Config{Self: self(clusterA, nodeC), Keys: keys})
 			begun := time.Now()
 			_, err := c.Join(t.Context(), []string{a.Addr()})
-			if err == nil || !strings.Contains(errmsg.Line(err), "--cluster-key-file") {
-				t.Errorf("Join with %s: error = %v, want one that names --cluster-key-file", name, err)
+			if err == nil || !strings.Contains(errmsg.RemedyOf(err).Text, "copy security/cluster.key") || strings.Contains(err.Error(), ": ") {
+				t.Errorf("Join with %s: error = %v, want one sentence, and the remedy to copy the key", name, err)
+			}
+			if isNew := keys == nil; strings.Contains(errmsg.Line(err), "--cluster-key-file") != isNew {
+				t.Errorf("Join with %s: error = %s, want --cluster-key-file only for a node without a cluster", name, errmsg.Line(err))
 			}
 			if took := time.Since(begun); took > 2*time.Second {
 				t.Errorf("Join with %s took %s", name, took)

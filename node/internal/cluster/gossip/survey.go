@@ -11,8 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"symkeep/internal/api"
 	"symkeep/internal/auth/nodeauth"
 	"symkeep/internal/catalog"
+	"symkeep/internal/errmsg"
+	"symkeep/internal/render/remedy"
 )
 
 const surveyTimeout = 3 * time.Second // for one connection
@@ -61,7 +64,7 @@ func (g *Gossip) identify(ctx context.Context, addr string) Response {
 		return Response{Node: g.Self(), Cluster: g.Self().ClusterID}
 	}
 	connected := false
-	authenticated := g.withConn(ctx, addr, func(conn net.Conn) Response {
+	authenticated := withConn(ctx, g.dial, addr, func(conn net.Conn) Response {
 		connected = true
 		conn, err := g.cfg.Keys.Dial(ctx, conn, "")
 		if err != nil {
@@ -72,25 +75,57 @@ func (g *Gossip) identify(ctx context.Context, addr string) Response {
 	if authenticated.Err == nil || !connected {
 		return authenticated
 	}
-	readCertificate := func(conn net.Conn) Response {
-		return Response{Cluster: nodeauth.ClaimedCluster(ctx, conn, g.Self().ClusterID)}
-	}
-	for _, ask := range []func(net.Conn) Response{readCertificate, requestState} {
-		claimed := g.withConn(ctx, addr, ask).Cluster
-		if _, err := parseUUID(string(claimed)); err == nil {
-			return Response{Cluster: claimed}
-		}
+	if claimed := claimedCluster(ctx, g.dial, addr, g.Self().ClusterID); claimed != "" {
+		return Response{Cluster: claimed}
 	}
 	return authenticated
 }
 
+func (g *Gossip) dial(_ context.Context, _, addr string) (net.Conn, error) {
+	return g.current.Load().cfg.Transport.(*transport).Sockets.DialTimeout(addr, surveyTimeout)
+}
+
+// claimedCluster returns the cluster to which the node at addr says it belongs, or "". It needs no key.
+func claimedCluster(ctx context.Context, dial api.DialFunc, addr string, own catalog.ClusterID) catalog.ClusterID {
+	readCertificate := func(conn net.Conn) Response {
+		return Response{Cluster: nodeauth.ClaimedCluster(ctx, conn, own)}
+	}
+	for _, ask := range []func(net.Conn) Response{readCertificate, requestState} {
+		claimed := withConn(ctx, dial, addr, ask).Cluster
+		if _, err := parseUUID(string(claimed)); err == nil {
+			return claimed
+		}
+	}
+	return ""
+}
+
+// CheckSeeds returns an OtherCluster error if a seed belongs to another cluster than own. Unlike Survey, it works before the node has
+// opened its keys and sockets. A nil dial means TCP.
+func CheckSeeds(ctx context.Context, dial api.DialFunc, seeds []string, own catalog.ClusterID) error {
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: surveyTimeout}).DialContext
+	}
+	for _, seed := range seeds {
+		if claimed := claimedCluster(ctx, dial, seed, own); claimed != "" && claimed != own {
+			return OtherCluster(seed, claimed, own)
+		}
+	}
+	return nil
+}
+
+// OtherCluster returns the error of a node that has data, and a seed in another cluster. It wraps catalog.ErrInvalid.
+func OtherCluster(seed string, theirs, own catalog.ClusterID) error {
+	return errmsg.New(catalog.ErrInvalid, remedy.Say("to join that cluster, start the node with an empty --data-dir"),
+		"the data directory belongs to cluster %s, but --join %s leads to cluster %s", own, seed, theirs)
+}
+
 // withConn calls ask with a new, unauthenticated connection.
-func (g *Gossip) withConn(ctx context.Context, addr string, ask func(net.Conn) Response) Response {
+func withConn(ctx context.Context, dial api.DialFunc, addr string, ask func(net.Conn) Response) Response {
 	if ctx.Err() != nil {
 		return Response{Err: ctx.Err()}
 	}
 	deadline := time.Now().Add(surveyTimeout)
-	conn, err := g.current.Load().cfg.Transport.(*transport).Sockets.DialTimeout(addr, surveyTimeout)
+	conn, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return Response{Err: err}
 	}

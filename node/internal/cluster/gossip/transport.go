@@ -36,6 +36,8 @@ type transport struct {
 	keys *nodeauth.Keys // nil: no encryption
 	log  *slog.Logger
 
+	joinFailure atomic.Pointer[error] // explains the latest one, because memberlist passes on only texts
+
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	ctx     context.Context // ends with Shutdown
@@ -51,8 +53,9 @@ const bindAttempts = 10
 
 // openSockets opens the sockets at the bind address of mc.
 func openSockets(mc *memberlist.Config, cfg Config) (Sockets, error) {
+	addr := net.JoinHostPort(mc.BindAddr, strconv.Itoa(mc.BindPort))
 	if cfg.Listen != nil {
-		return cfg.Listen(net.JoinHostPort(mc.BindAddr, strconv.Itoa(mc.BindPort)))
+		return cfg.Listen(addr)
 	}
 	for attempt := 1; ; attempt++ {
 		sockets, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{mc.BindAddr}, BindPort: mc.BindPort, Logger: mc.Logger})
@@ -60,9 +63,23 @@ func openSockets(mc *memberlist.Config, cfg Config) (Sockets, error) {
 			return sockets, nil
 		}
 		if mc.BindPort != 0 || attempt == bindAttempts {
-			return nil, err
+			return nil, cmp.Or(bindError(addr), err)
 		}
 	}
+}
+
+// bindError repeats a failed attempt to listen, because memberlist passes on only the text of the error.
+func bindError(addr string) error {
+	tcp, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer tcp.Close()
+	udp, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return err
+	}
+	return udp.Close()
 }
 
 // listen makes memberlist use a transport, and sets the ports that were left open.
@@ -107,14 +124,22 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
+	record := func(err error) {
+		if isJoin := a.Name == ""; isJoin && err != nil {
+			t.joinFailure.Store(&err)
+		}
+	}
 	conn, err := t.Sockets.DialAddressTimeout(a, timeout)
 	if err != nil {
+		record(errUnreachable(a.Addr, err))
 		return nil, err
 	}
 	if conn, err = t.keys.Dial(ctx, conn, catalog.NodeID(a.Name)); err != nil {
-		return nil, errors.New(errmsg.Line(err)) // memberlist passes on only the text
+		record(explainHandshake(a.Addr, err))
+		return nil, errors.New(errmsg.Line(err)) // memberlist logs only the text
 	}
-	return &checkedConn{Conn: conn}, nil
+	received := func(message []byte, err error) { record(t.explainResponse(a.Addr, message, err)) }
+	return &checkedConn{Conn: conn, received: received}, nil
 }
 
 // openPackets passes packets on until Shutdown.
@@ -190,6 +215,8 @@ type checkedConn struct {
 	net.Conn
 	message *bytes.Reader // nil before the first Read
 	err     error
+
+	received func(message []byte, err error) // may be nil
 }
 
 // Read implements net.Conn. The first call waits for the whole message.
@@ -198,6 +225,9 @@ func (c *checkedConn) Read(p []byte) (int, error) {
 		var b []byte
 		b, c.err = readStream(bufio.NewReader(c.Conn))
 		c.message = bytes.NewReader(b)
+		if c.received != nil {
+			c.received(b, c.err)
+		}
 	}
 	if c.err != nil {
 		return 0, c.err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,14 +30,20 @@ const (
 	memberPoll    = 500 * time.Millisecond // between two checks of the membership
 	refusedPoll   = time.Second            // between two attempts to join after a refusal, because its cause may disappear
 	configTimeout = 10 * time.Second       // for one change of the Raft configuration
+	firstContact  = 5 * time.Second        // for gossip to find a member after the start
 	maxContacts   = 2                      // members that get a join request in one attempt
 )
 
+var errNoContact = errmsg.Errorf(catalog.ErrUnavailable, "gossip has not found a member")
+
 // Run makes this node a member, and updates its row in the member table when its addresses change, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	log := quietlog.Omit(s.log)
+	log, started := quietlog.Omit(s.log), time.Now()
 	for {
 		err := s.requestMembership(ctx)
+		if errors.Is(err, errNoContact) && time.Since(started) < firstContact {
+			err = nil
+		}
 		isCopy := errors.Is(err, api.ErrElsewhere) // if two nodes vote with the same id, there could be two leaders
 		if isCopy || errors.Is(err, upgrade.ErrMixing) {
 			s.cfg.Fail(err)
@@ -103,9 +110,9 @@ func (s *Service) requestMembership(ctx context.Context) error {
 	}
 	if len(errs) == 0 && s.leader.Raft() == nil && len(s.Seeds()) > 0 {
 		if err := s.gossip.JoinError(); err != nil {
-			return errmsg.Errorf(catalog.ErrUnavailable, "no member accepted this node: %v", err)
+			return errmsg.Errorf(catalog.ErrUnavailable, "%v", err)
 		}
-		return errmsg.Errorf(catalog.ErrUnavailable, "no member is responding at %v", s.Seeds())
+		return errmsg.Errorf(errNoContact, "no member of a cluster has responded at %s", strings.Join(s.Seeds(), ", "))
 	}
 	return errors.Join(errs...)
 }

@@ -129,12 +129,7 @@ func (s *Service) checkRemovable(ctx context.Context, m catalog.Member) error {
 	}
 	err := s.checkCopiesWithout(ctx, m)
 	if err == nil && !m.Draining {
-		scheme := "http"
-		if s.keys.Ring().Secure() { // a token over plain HTTP would have to be replaced
-			scheme = "https"
-		}
-		err = errmsg.New(catalog.ErrConflict, remedy.Say("run `symkeep cluster leave --server %s://%s`, drain it first, or use --force", scheme, m.HTTPAddr),
-			"member %s is alive", m.Name)
+		err = errmsg.New(catalog.ErrConflict, remedy.Say("first run `symkeep cluster drain %s --wait`", m.Name), "member %s is alive, and has not been drained", m.Name)
 	}
 	return s.retriableIfSilent(ctx, m, err)
 }
@@ -204,9 +199,14 @@ func (s *Service) DrainMember(ctx context.Context, r api.NodeRequest) error {
 	if err != nil {
 		return err
 	}
-	if !r.Undo && !slices.ContainsFunc(s.members.All(), func(o catalog.Member) bool { return o.ID != m.ID && !o.Draining }) {
-		return errmsg.New(catalog.ErrConflict, remedy.Say("first add a node, or run `symkeep cluster undrain` for a draining member"),
-			"without member %s, no member would be left to store replicas", m.Name)
+	others := slices.DeleteFunc(slices.Clone(s.members.All()), func(o catalog.Member) bool { return o.ID == m.ID })
+	switch {
+	case r.Undo:
+	case len(others) == 0:
+		return errmsg.New(catalog.ErrConflict, remedy.Say("first add another node"), "member %s is the only node that can store replicas", m.Name)
+	case !slices.ContainsFunc(others, func(o catalog.Member) bool { return !o.Draining }):
+		return errmsg.New(catalog.ErrConflict, remedy.Say("first run `symkeep cluster undrain %s`", others[0].Name),
+			"member %s is the only node that can store replicas, because the others are draining", m.Name)
 	}
 	_, err = s.leader.Propose(ctx, raftfsm.SetDraining{Node: m.ID, Draining: !r.Undo})
 	return err

@@ -2,13 +2,12 @@ package node
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
-	"html"
-	"log/slog"
+	"maps"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,11 +17,11 @@ import (
 	"time"
 
 	"symkeep/internal/api"
+	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
-	"symkeep/internal/webui"
 )
 
 const longList = 250
@@ -33,8 +32,8 @@ type exportCheck struct {
 	values func(l longLists) []string
 }
 
-// listPages has every export of every page. In an address, {files} is a package with many files, {key} a file in many packages, and
-// {id} the beginning of many IDs.
+// listPages has an example of every export of every page. In an address, {files} is a package with many files, {key} and {sha256}
+// are a file in many packages, {id} is the beginning of many IDs, and {near} a missing build of a stored file.
 var listPages = map[string]map[string]exportCheck{
 	"/ui/":                      {"latest": packagesOf("limit=500"), "storage": usageOf("Product", "products", "product")},
 	"/ui/releases":              {"releases": {"Product", paged("releases?", "offset", "releases", "product")}},
@@ -68,12 +67,16 @@ var listPages = map[string]map[string]exportCheck{
 		"filenames": {"File", paged("modules?prefix=tool", "offset", "names", "")},
 		"packages":  packagesOf("search=tool"),
 	},
-	"/ui/find?q={id}": {"files": {"Package", paged("files?search={id}&limit=500", "offset", "builds", "package")}},
+	"/ui/find?q={id}":     {"files": {"Package", paged("files?search={id}&limit=500", "offset", "builds", "package")}},
+	"/ui/find?q=game.so":  {"builds": {"Package", paged("modules/game.so?", "before", "builds", "package")}},
+	"/ui/find?q={sha256}": {"packages": packagesOf("contains={sha256}&state=good")},
 	"/ui/find?q={key}": {
 		"packages": packagesOf("contains={key}&state=good"),
 		"files":    {"File", func(l longLists) []string { return paged("find?q={key}", "", "found", "path")(l)[:1] }}, // the others are identical
 	},
-	"/ui/missing": {"others": {"Module", paged("missing?limit=1000", "", "missing", "module")}},
+	"/ui/find?q={near}": {"near": {"Key", paged("find?q={near}", "", "near", "key")}},
+	"/ui/missing":       {"own": missingOf("true"), "others": missingOf("false")},
+	"/ui/settings":      {"upstreams": {"Upstream", paged("cluster/upstreams?", "", "upstreams", "name")}},
 	"/ui/usage": {
 		"products": usageOf("Product", "products", "product"), "branches": usageOf("Product", "branches", "product"),
 		"months": usageOf("Month", "months", "month"), "disks": usageOf("Node", "disks", "node"),
@@ -83,7 +86,10 @@ var listPages = map[string]map[string]exportCheck{
 		"rules":    {"Keeps", posted("cluster/retention/preview", `{"rules":["last=2 product=tool1"]}`, "by_rule", "keep")},
 		"products": {"Product", posted("cluster/retention/preview", `{"rules":["last=2 product=tool1"]}`, "by_product", "product")},
 	},
-	"/ui/tokens": {"tokens": {"Id", paged("tokens?", "", "tokens", "id")}},
+	"/ui/tokens": {
+		"tokens": {"Id", paged("tokens?", "", "tokens", "id")},
+		"trust":  {"Label", paged("cluster/trust?", "", "rules", "label")},
+	},
 	"/ui/notifications": {
 		"rules": {"Name", paged("cluster/notify?", "", "rules", "name")},
 		"queue": {"About", paged("cluster/notify/queue?limit=1000", "", "notices", "about")},
@@ -95,58 +101,34 @@ var listPages = map[string]map[string]exportCheck{
 	},
 }
 
-// pagesWithoutLists are the other routes for GET.
-var pagesWithoutLists = []string{
-	"GET /ui/static/{name}", "GET /ui/manual/{name...}", "GET /ui/login", "GET /ui/upload", "GET /ui/{unknown...}", "GET /ui/connect/test", "GET /ui/connect/ca.crt",
-	"GET /ui/connect", // its test shows the latest requests, which no node keeps
-	"GET /ui/backups",
-	"GET /ui/settings", // its table has one row for each upstream, on one page
-	"GET /ui/crashes",  // an empty form; its results are those of /ui/find
-}
-
-// TestEveryPageIsInListPages makes sure that TestLongLists includes new pages.
-func TestEveryPageIsInListPages(t *testing.T) {
-	routes := webui.New(nil, slog.New(slog.DiscardHandler), nil, nil).Routes()
-	mux := http.NewServeMux()
-	for _, route := range routes {
-		mux.Handle(route, http.NotFoundHandler())
-	}
-	visited := slices.Clone(pagesWithoutLists)
-	for page := range listPages {
-		_, route := mux.Handler(httptest.NewRequest("GET", page, nil))
-		visited = append(visited, route)
-	}
-	for _, route := range routes {
-		if strings.HasPrefix(route, "GET ") && !slices.Contains(visited, route) {
-			t.Errorf("%s is neither in listPages nor in pagesWithoutLists", route)
-		}
-	}
-}
-
-// TestLongLists visits every page with more rows than it shows. It follows the links to the next pages, and compares the exports from
-// the first and the last page with the API.
+// TestLongLists crawls the web interface of a node whose lists are longer than a page. It follows every link to a next page and every
+// export, and compares their rows with each other and with the API. It fails if it finds an export that listPages does not describe.
 func TestLongLists(t *testing.T) {
 	fulltest.Only(t)
 	memnet.Simulate(t, func(t *testing.T) {
 		l := newLongLists(t)
-		for page, checks := range listPages {
-			page = l.fill.Replace(page)
-			exported := l.exportsOn(page)
-			for table := range exported {
-				if _, listed := checks[table]; !listed {
-					t.Errorf("%s: the export of the table %s is not in listPages", page, table)
+		checks := map[string]map[string]exportCheck{}
+		for address, tables := range listPages {
+			checks[l.fill.Replace(address)] = tables
+		}
+		c := newCrawler(l, slices.Sorted(maps.Keys(checks)))
+		checkedTables := map[string]bool{}
+		for address, tables := range checks {
+			for table := range tables {
+				checkedTables[c.route(address)+" "+table] = true
+			}
+		}
+		for page := range c.pages() {
+			for table := range checks[page.address] {
+				if page.lists[table].export == "" {
+					t.Errorf("%s has no export of the table %s", page.address, table)
 				}
 			}
-			for table, check := range checks {
-				want := check.values(l)
-				if exported[table] == "" || len(want) == 0 {
-					t.Errorf("%s: table %s has the export %q, and the API has %d items", page, table, exported[table], len(want))
-					continue
+			for table, list := range page.lists {
+				if list.export != "" && !checkedTables[c.route(page.address)+" "+table] {
+					t.Errorf("%s: add the table %s to listPages", page.address, table)
 				}
-				l.wantExport(exported[table], check.column, want)
-				if last := l.browse(page, table, len(want)); last != page {
-					l.wantExport(l.exportsOn(last)[table], check.column, want)
-				}
+				l.checkList(page, table, checks[page.address][table])
 			}
 		}
 	})
@@ -195,13 +177,21 @@ func newLongLists(t *testing.T) longLists {
 	}
 	for i := range 3 {
 		push("tool1", fmt.Sprint("2.", i), nil, symbolsOf("tool1.so", 2000+i))
+		n.get(symbolsOf("game.so", 3000+i).lookup())
 	}
+	vendor := catalog.Upstream{Name: "vendor", URL: hook.URL, Only: []string{"vendor*"}}
+	_, upstreamErr := n.c.AddUpstream(t.Context(), api.AddUpstreamRequest{Upstream: vendor})
+	rule := api.JobRule{Issuer: oidctest.NewOn(t, listen(t)).URL, Audience: "symkeep", Claims: map[string]string{"repository_id": "42"}, Role: catalog.RoleReader, Label: "acme"}
+	_, ruleErr := n.c.AddJobRule(t.Context(), rule)
+	err = cmp.Or(err, upstreamErr, ruleErr)
 	manyFiles := push("files", "1", nil, broken...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(20 * time.Minute) // for the statistics and the notifications
-	return longLists{n, strings.NewReplacer("{files}", string(manyFiles), "{key}", url.QueryEscape(shared.lookup()), "{id}", "abcdef")}
+	return longLists{n, strings.NewReplacer("{files}", string(manyFiles), "{key}", url.QueryEscape(shared.lookup()), "{id}", "abcdef",
+		"{near}", "game.so/"+strings.Repeat("1", 33)+"/game.so.sym",
+		"{sha256}", fmt.Sprintf("%x", sha256.Sum256(shared.bytes)))}
 }
 
 func (l longLists) load(request string) string {
@@ -256,75 +246,141 @@ func packagesOf(query string) exportCheck {
 	return exportCheck{"Package", paged("packages?"+query, "before", "packages", "id")}
 }
 
+// missingOf selects the missing symbols by their field "own".
+func missingOf(own string) exportCheck {
+	return exportCheck{"Module", func(l longLists) (modules []string) {
+		const request = "GET /api/v1/missing?limit=1000"
+		all, _ := l.values(request, "missing", "module")
+		kinds, _ := l.values(request, "missing", "own")
+		for i, module := range all {
+			if kinds[i] == own {
+				modules = append(modules, module)
+			}
+		}
+		return modules
+	}}
+}
+
 func usageOf(column, list, field string) exportCheck {
 	return exportCheck{column, paged("usage?", "", list, field)}
 }
 
-var csvLink = regexp.MustCompile(`href="([^"]*export=csv[^"]*)" aria-label`)
+// shownInOtherForm lists the tables that a page sums up instead of showing their rows.
+var shownInOtherForm = []string{"findings", "gaps", "others"}
 
-// exportsOn returns the addresses of a page's CSV exports, by table.
-func (l longLists) exportsOn(page string) map[string]string {
-	links := map[string]string{}
-	for _, m := range csvLink.FindAllStringSubmatch(l.load("GET "+page), -1) {
-		link, _ := url.Parse(html.UnescapeString(m[1]))
-		links[link.Query().Get("table")] = link.String()
-	}
-	return links
-}
+// exportedOnly lists the columns in listPages whose values the pages word differently.
+var exportedOnly = []string{"Also in"}
 
-func (l longLists) wantExport(link, column string, want []string) {
+// checkList compares the pages of a list with its export, and the export with the API. check may be zero.
+func (l longLists) checkList(first webPage, table string, check exportCheck) {
 	l.t.Helper()
-	rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(l.load("GET "+link), "\ufeff"))).ReadAll()
-	if err != nil || !slices.Contains(rows[0], column) {
-		l.t.Fatalf("%s has no column %s: %v", link, column, err)
+	rows, last := l.browse(first, table)
+	if first.lists[table].export == "" {
+		return
+	}
+	exported := l.export(first.lists[table].export)
+	if fromLast := l.export(last.lists[table].export); len(fromLast) != len(exported) {
+		l.t.Errorf("%s exports %d rows of %s, but the first page %d", last.address, len(fromLast), table, len(exported))
+	}
+	isLeftOut := len(rows) == 0 && check.values == nil // as Retention does without rules; the examples in listPages must show theirs
+	isShown := !isLeftOut && !slices.Contains(shownInOtherForm, table)
+	if isShown && len(rows) != len(exported) && !first.changesOnlyNewest {
+		l.t.Errorf("%s: the pages of %s have %d rows, but its export has %d", first.address, table, len(rows), len(exported))
+	}
+	if check.values == nil {
+		return
 	}
 	var got []string
-	for _, row := range rows[1:] {
-		got = append(got, row[slices.Index(rows[0], column)])
+	for _, row := range exported {
+		got = append(got, row[check.column])
 	}
-	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		l.t.Errorf("%s has %d rows, but the API has %d:\n%.300q\n%.300q", link, len(got), len(want), fmt.Sprint(got), fmt.Sprint(want))
+	want := check.values(l)
+	if len(want) == 0 || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		l.t.Errorf("%s exports %d rows of %s, but the API has %d:\n%.300q\n%.300q", first.address, len(got), table, len(want), fmt.Sprint(got), fmt.Sprint(want))
+	}
+	if !isShown || slices.Contains(exportedOnly, check.column) {
+		return
+	}
+	if first.changesOnlyNewest && len(got) > len(rows) { // the export may begin with older ones
+		start := slices.IndexFunc(got, func(value string) bool { return strings.Contains(rows[0], value) })
+		got = got[max(start, 0):]
+	}
+	for i := range min(len(rows), len(got)) {
+		if !strings.Contains(rows[i], got[i]) {
+			l.t.Errorf("%s: row %d of %s is %q, want %q", first.address, i+1, table, rows[i], got[i])
+			return
+		}
+	}
+}
+
+// export returns the rows of a CSV export by column, after checking that the JSON export has as many.
+func (l longLists) export(link string) (rows []map[string]string) {
+	l.t.Helper()
+	records, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(l.load("GET "+link), "\ufeff"))).ReadAll()
+	if err != nil {
+		l.t.Fatalf("%s: %v", link, err)
+	}
+	for _, record := range records[1:] {
+		row := map[string]string{}
+		for i, column := range records[0] {
+			row[column] = record[i]
+		}
+		rows = append(rows, row)
 	}
 	asJSON := strings.Replace(link, "export=csv", "export=json", 1)
 	var objects []json.RawMessage
-	if err := json.Unmarshal([]byte(l.load("GET "+asJSON)), &objects); err != nil || len(objects) != len(want) {
-		l.t.Errorf("%s has %d rows, %v, want %d", asJSON, len(objects), err, len(want))
+	if err := json.Unmarshal([]byte(l.load("GET "+asJSON)), &objects); err != nil || len(objects) != len(rows) {
+		l.t.Errorf("%s has %d rows, %v, want %d", asJSON, len(objects), err, len(rows))
 	}
+	return rows
 }
 
-// shownInOtherForm lists the tables that a page sums up instead of showing their rows in pages.
-var shownInOtherForm = []string{"findings", "gaps", "others"}
+var extent = regexp.MustCompile(`Showing ([\d,]+)–([\d,]+) of (at least )?([\d,]+)\.`)
 
-var (
-	listItem = regexp.MustCompile(`<tr><td|<span class="name"|<a href="/ui/modules/[^"?]*">[^< ]*</a> `)
-	extent   = regexp.MustCompile(`Showing ([\d,]+)–([\d,]+) of (at least )?([\d,]+)\.`)
-	nextLink = regexp.MustCompile(`rel="next" href="([^"#]*)`)
-)
-
-// browse follows the links to the next pages of a table, checks what each says about the list, and returns the last address. The pages
-// must show the whole list, unless a form says that it only changes a part.
-func (l longLists) browse(page, table string, total int) string {
+// browse follows the links to the next pages of a list, and returns all rows and the last page. It checks what each page says about
+// the list, and that the lists of a page do not affect each other.
+func (l longLists) browse(page webPage, table string) (rows []string, last webPage) {
 	l.t.Helper()
-	for seen := 0; !slices.Contains(shownInOtherForm, table); {
-		body := l.load("GET " + page)
-		_, section, _ := strings.Cut(body, ` id="`+table+`">`)
-		section, _, _ = strings.Cut(section, "</section>")
-		rows := len(listItem.FindAllString(section, -1))
-		isLimited := strings.Contains(body, "This changes only the newest of ")
-		m, next := extent.FindStringSubmatch(section), nextLink.FindStringSubmatch(section)
-		hasPosition := m != nil && m[1] == render.Number(seen+1) && m[2] == render.Number(seen+rows)
-		hasTotal := m != nil && (m[4] == render.Number(total) || m[3] != "" || isLimited)
-		if (seen > 0 || next != nil) && (!hasPosition || !hasTotal) {
-			l.t.Errorf("%s: table %s says %q, want rows %d to %d of %d", page, table, m, seen+1, seen+rows, total)
+	var totals []string
+	for {
+		list := page.lists[table]
+		from, to := render.Number(len(rows)+1), render.Number(len(rows)+len(list.rows))
+		m := extent.FindStringSubmatch(list.extent)
+		isPaged := len(rows) > 0 || list.next != ""
+		if isPaged && (m == nil || m[1] != from || m[2] != to) {
+			l.t.Errorf("%s: table %s says %q, want rows %s to %s", page.address, table, list.extent, from, to)
 		}
-		seen += rows
-		if next == nil {
-			if seen != total && !isLimited {
-				l.t.Errorf("%s: the pages of table %s have %d rows, want %d", page, table, seen, total)
-			}
+		if m != nil && m[3] == "" {
+			totals = append(totals, m[4])
+		}
+		rows = append(rows, list.rows...)
+		if list.next == "" {
 			break
 		}
-		page = html.UnescapeString(next[1])
+		page = l.turn(page, table)
+		for other, otherList := range page.lists {
+			if isSecondPage := len(rows) == len(list.rows); isSecondPage && other != table && otherList.next != "" {
+				l.turn(page, other)
+			}
+		}
 	}
-	return page
+	if slices.ContainsFunc(totals, func(total string) bool { return total != render.Number(len(rows)) }) {
+		l.t.Errorf("%s: the pages of %s give its length as %q, but have %d rows", page.address, table, totals, len(rows))
+	}
+	return rows, page
+}
+
+// turn opens the next page of one list, and checks that the heading and the other lists stay as they were.
+func (l longLists) turn(page webPage, table string) webPage {
+	l.t.Helper()
+	next := l.openPage(page.lists[table].next)
+	if next.heading != page.heading || len(next.lists[table].rows) == 0 {
+		l.t.Fatalf("%s has the heading %q and %d rows of %s, want more of %q", next.address, next.heading, len(next.lists[table].rows), table, page.heading)
+	}
+	for other, list := range page.lists {
+		if other != table && !slices.Equal(next.lists[other].rows, list.rows) {
+			l.t.Errorf("%s: the next page of %s has changed the rows of %s", next.address, table, other)
+		}
+	}
+	return next
 }

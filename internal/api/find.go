@@ -96,7 +96,7 @@ type FindResponse struct {
 
 	// Remedy is the part of Next that is about access, for a key that was never seen: a private name, or the limit of the token.
 	Remedy  string `json:"remedy,omitempty"`
-	Limited bool   `json:"limited,omitempty"` // Remedy is about the limit of the token
+	Limited bool   `json:"limited,omitempty"` // the token's scope may hide the file
 
 	// Behind says why the node cannot tell whether it knows of everything, such as that
 	// there is no leader. What is served is found nevertheless; the rest may be otherwise.

@@ -5,9 +5,12 @@ package main
 import (
 	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"symkeep/internal/validate"
 )
 
 // flatDebugFiles returns the files in a directory of scripts/debugfiles.sh.
@@ -55,4 +58,20 @@ func downloadOf(files []*file) (download, error) {
 	}
 	d.sum = sum.Sum(nil)
 	return d, nil
+}
+
+// identifiedFile reads the build ID and the size of an ELF file.
+func identifiedFile(path string) (*file, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	id, err := validate.Identify(bytes.NewReader(content), int64(len(content)), filepath.Base(path))
+	if err != nil {
+		return nil, err
+	}
+	if len(id.IDs) == 0 {
+		return nil, fmt.Errorf("%s has no build ID", path)
+	}
+	return &file{path: path, buildID: id.IDs[0].BuildID, size: int64(len(content))}, nil
 }

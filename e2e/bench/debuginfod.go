@@ -22,7 +22,7 @@ func againstDebuginfod(ctx context.Context, cfg config, t *table) error {
 			return err
 		}
 	}
-	if c.buildDir, err = runScript(ctx, "scripts/debugfiles.sh"); err != nil {
+	if c.decompressed, err = runScript(ctx, "scripts/debugfiles.sh"); err != nil {
 		return err
 	}
 	steps := []struct {
@@ -52,10 +52,10 @@ const (
 
 // A contest is the comparison of nodes with debuginfod.
 type contest struct {
-	cfg      config
-	table    *table
-	debs     map[string]string // paths by name
-	buildDir string            // of scripts/debugfiles.sh
+	cfg          config
+	table        *table
+	debs         map[string]string // paths by name
+	decompressed string            // the directory of scripts/debugfiles.sh
 }
 
 // extract unpacks a package, and returns its root directory.
@@ -79,32 +79,71 @@ func (c contest) onSmallFiles(ctx context.Context) error {
 	})
 }
 
-// onBuildDirectory measures with files whose sections are not compressed. It leaves the loopback interface slow.
+// onBuildDirectory measures with Python's unstripped debug build, and with many debug files that are mostly too small for zstd. None
+// of them have compressed sections. It leaves the loopback interface slow.
 func (c contest) onBuildDirectory(ctx context.Context) error {
-	files, err := flatDebugFiles(c.buildDir)
+	build := filepath.Join(c.cfg.dir, "python-build")
+	files, err := c.collectPython(ctx, build)
 	if err != nil {
 		return err
 	}
-	return c.withServers(ctx, "build", c.buildDir, func(n *node, peer *debuginfod) error {
-		if err := c.firstDownload(ctx, "a build directory on loopback", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
-			return err
+	small, err := flatDebugFiles(c.decompressed)
+	if err != nil {
+		return err
+	}
+	measure := func(name, dir string, files []*file, pairs int) error {
+		return c.withServers(ctx, name, dir, func(n *node, peer *debuginfod) error {
+			return c.firstDownload(ctx, name, n, peer, files, pairs)
+		})
+	}
+	if err := measure("a build directory on loopback", build, files, pairsPerRound*c.cfg.rounds); err != nil {
+		return err
+	}
+	if err := limitLoopback(ctx, "1gbit"); err != nil {
+		return err
+	}
+	if err := measure("a build directory at 1 Gbit", build, files, pairsPerRound*c.cfg.rounds); err != nil {
+		return err
+	}
+	if err := measure("mostly small files at 1 Gbit", c.decompressed, small, pairsPerRound*c.cfg.rounds); err != nil {
+		return err
+	}
+	if err := limitLoopback(ctx, "100mbit"); err != nil {
+		return err
+	}
+	return measure("a build directory at 100 Mbit", build, files, c.cfg.rounds)
+}
+
+// collectPython moves the program, the library and the modules of Python's debug build into a new directory.
+func (c contest) collectPython(ctx context.Context, dir string) (files []*file, _ error) {
+	program, err := c.extract(ctx, pythonDeb)
+	if err != nil {
+		return nil, err
+	}
+	libraries, err := c.extract(ctx, pythonModulesDeb)
+	if err := errors.Join(err, makeDirs(dir)); err != nil {
+		return nil, err
+	}
+	modules, _ := filepath.Glob(filepath.Join(libraries, "usr/lib/python3.11/lib-dynload/*.so")) // the patterns are valid
+	library, _ := filepath.Glob(filepath.Join(libraries, "usr/lib/*/libpython3.11d.so.1.0"))
+	for _, from := range slices.Concat(modules, library, []string{filepath.Join(program, "usr/bin/python3.11d")}) {
+		to := filepath.Join(dir, filepath.Base(from))
+		if err := os.Rename(from, to); err != nil {
+			return nil, err
 		}
-		if err := limitLoopback(ctx, "1gbit"); err != nil {
-			return err
+		f, err := identifiedFile(to)
+		if err != nil {
+			return nil, err
 		}
-		if err := c.firstDownload(ctx, "a build directory at 1 Gbit/s", n, peer, files, pairsPerRound*c.cfg.rounds); err != nil {
-			return err
-		}
-		if err := limitLoopback(ctx, "100mbit"); err != nil {
-			return err
-		}
-		return c.firstDownload(ctx, "a build directory at 100 Mbit/s", n, peer, files, c.cfg.rounds)
-	})
+		files = append(files, f)
+	}
+	return files, nil
 }
 
 // withServers calls use with a node and a debuginfod that both serve the files in dir. The node treats this machine like any other: it
 // sends no source code without a token.
 func (c contest) withServers(ctx context.Context, name, dir string, use func(*node, *debuginfod) error) error {
+	name = strings.ReplaceAll(name, " ", "-")
 	n, err := startNode(ctx, c.cfg, name+"-node", "")
 	if err != nil {
 		return err

@@ -53,7 +53,7 @@ func (c contest) onCoreDump(ctx context.Context) error {
 	})
 }
 
-// crash saves the core dump. It then moves the program and its modules to the directory that it returns.
+// crash saves the core dump. It then moves the program and its modules to the directory that it returns, and adds a copy of libc.
 func (k coreContest) crash(ctx context.Context) (served string, _ error) {
 	python, err := k.extract(ctx, pythonDeb)
 	if err != nil {
@@ -69,8 +69,12 @@ func (k coreContest) crash(ctx context.Context) (served string, _ error) {
 	if out, err := gdb.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("gdb: %w: %s", err, out)
 	}
+	libc, err := systemLibc(ctx)
+	if err != nil {
+		return "", err
+	}
 	served = filepath.Join(k.cfg.dir, "served")
-	return served, errors.Join(os.Rename(modules, served), os.Rename(program, filepath.Join(served, "python3.11d")))
+	return served, errors.Join(os.Rename(modules, served), os.Rename(program, filepath.Join(served, "python3.11d")), runTool(ctx, "cp", libc, served))
 }
 
 // backtrace compares `symkeep debug` with gdb and debuginfod, at the URLs ours and theirs.

@@ -24,12 +24,18 @@ func crashPython(ctx context.Context, dir, python string) (pythonCrash, error) {
 	if out, err := gdb.CombinedOutput(); err != nil {
 		return c, fmt.Errorf("gdb: %w: %s", err, out)
 	}
-	libc, err := offline(ctx, "gcc", "-print-file-name=libc.so.6").Output()
+	var err error
+	c.libc, err = systemLibc(ctx)
+	return c, err
+}
+
+// systemLibc returns the path of this machine's libc.
+func systemLibc(ctx context.Context) (string, error) {
+	out, err := offline(ctx, "gcc", "-print-file-name=libc.so.6").Output()
 	if err != nil {
-		return c, fmt.Errorf("gcc: %w", err)
+		return "", fmt.Errorf("gcc: %w", err)
 	}
-	c.libc = filepath.Clean(strings.TrimSpace(string(libc)))
-	return c, nil
+	return filepath.Clean(strings.TrimSpace(string(out))), nil
 }
 
 // offline returns a command that asks no symbol server.

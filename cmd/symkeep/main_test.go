@@ -83,8 +83,6 @@ func TestMessage(t *testing.T) {
 		{context.Canceled, "interrupted"},
 		{errmsg.Errorf(catalog.ErrInvalid, "reason %q", "signature: invalid; keep"), `reason "signature: invalid; keep"`},
 		{api.NewError(advised, "n1"), "n2 is down (node n1)\nhint: start it"},
-		{api.NewError(errors.New("member n1 is alive"), "n1"), "member n1 is alive"},
-		{api.NewError(errors.New("node n12: no disk"), "n1"), "node n12: no disk (node n1)"},
 		{ops.Usage("no PATH given"), "no PATH given\nhint: see `symkeep --help`"},
 		{ops.Usage("--node: %v", advised), "--node: n2 is down\nhint: start it"},
 		{ops.ErrNeedsYes, "nothing was changed\nhint: run the command again with --yes to proceed"},

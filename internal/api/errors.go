@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"symkeep/internal/catalog"
 	"symkeep/internal/errmsg"
@@ -116,19 +115,13 @@ func (e *Error) Reword(text string, r remedy.Remedy) {
 	e.Text, e.Remedy, e.Message = text, r, r.After(text)
 }
 
-// Error returns the text with the node that answered, unless that is obvious.
+// Error returns the text with the node that answered, unless the cluster has no other.
 func (e *Error) Error() string {
 	text := cmp.Or(e.Text, e.Message)
-	if e.Node == "" || e.isOnlyNode || namesNode(text, e.Node) {
+	if e.Node == "" || e.isOnlyNode {
 		return text
 	}
 	return fmt.Sprintf("%s (node %s)", text, e.Node)
-}
-
-// namesNode reports whether a text mentions a node.
-func namesNode(text, name string) bool {
-	words := " " + strings.NewReplacer(":", " ", ",", " ", ";", " ").Replace(text) + " "
-	return strings.Contains(words, " node "+name+" ") || strings.Contains(words, " member "+name+" ")
 }
 
 // Advice implements errmsg.Advised.

@@ -44,7 +44,6 @@ var otherReaders = map[string]string{
 
 	// Values in our messages, whatever the words around them are.
 	"agent/text.go reasonKind":                               "ignores numbers when it compares two errors",
-	"internal/api/errors.go namesNode":                       "looks for the name of a node, in order not to repeat it",
 	"internal/catalog/finding_message.go Accepting":          "fills in a placeholder",
 	"internal/catalog/finding_message.go Parts":              "removes the file name that its caller passes",
 	"internal/catalog/finding_message.go RemoveClause":       "removes the clause that its caller has added",

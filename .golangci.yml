@@ -12,6 +12,8 @@ linters:
   disable: [govet] # scripts/lint.sh runs go vet on all code
   enable: [bodyclose, errorlint, misspell, nolintlint, unconvert, wastedassign]
   settings:
+    misspell:
+      ignore-rules: [mosquitto] # the name of a package
     errcheck:
       exclude-functions: # their failure shows at the next read, or at the other end
         - (*bufio.Writer).Write # Flush returns the error

@@ -80,14 +80,7 @@ func (f *fetcher) fetchAllSources(ctx context.Context, in *input) error {
 	return nil
 }
 
-// fetchSources downloads the source files referenced by a module's debug info, and records the result in the module.
-func (f *fetcher) fetchSources(ctx context.Context, m *module) (err error) {
-	if m.named, err = f.scanSourcePaths(m); err != nil {
-		return err
-	}
-	return f.fetchNamedSources(ctx, m)
-}
-
+// fetchNamedSources downloads the source files in m.named, and records the result in the module.
 func (f *fetcher) fetchNamedSources(ctx context.Context, m *module) error {
 	named := m.named
 	if len(named) == 0 {

@@ -23,13 +23,13 @@ func firstDownloads(ctx context.Context, cfg config, t *table) error {
 		if err := s.start(ctx, inputs); err != nil {
 			return err
 		}
-		if err := s.compare(ctx, t, "loopback, without gzip", false); err != nil {
+		if err := s.compare(ctx, t, "loopback, without compression", false); err != nil {
 			return err
 		}
 		if err := limitLoopback(ctx, "1gbit"); err != nil {
 			return err
 		}
-		return s.compare(ctx, t, "1 Gbit/s, with gzip", true)
+		return s.compare(ctx, t, "1 Gbit/s, with compression", true)
 	})
 }
 
@@ -97,9 +97,9 @@ func linkFiles(files []*file, root string) error {
 	return nil
 }
 
-func (s *firstStage) compare(ctx context.Context, t *table, name string, gzip bool) error {
+func (s *firstStage) compare(ctx context.Context, t *table, name string, compressed bool) error {
 	all := s.files
-	if gzip {
+	if compressed {
 		all = all.with("--compressed")
 	}
 	if err := all.verify(ctx, "https://"+s.node.addr); err != nil {
@@ -110,10 +110,10 @@ func (s *firstStage) compare(ctx context.Context, t *table, name string, gzip bo
 		if side == 1 {
 			return 0, all.time(ctx, s.nginx, "https://"+s.nginx.addr, &theirs)
 		}
-		if err := s.fromColdNode(ctx, all, &ours); err != nil || !gzip {
+		if err := s.fromColdNode(ctx, all, &ours); err != nil || !compressed {
 			return 0, err
 		}
-		return 0, s.fromColdNode(ctx, s.files.with("--header", "Accept-Encoding: gzip"), &undecoded)
+		return 0, s.fromColdNode(ctx, s.files.with("--header", "Accept-Encoding: gzip, zstd"), &undecoded)
 	})
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (s *firstStage) compare(ctx context.Context, t *table, name string, gzip bo
 		values: slices.Concat(ours.values("symkeep"), theirs.values("nginx")),
 		ratios: []ratio{{"the time of nginx", ours.elapsed, theirs.elapsed}},
 	}
-	if gzip {
+	if compressed {
 		l.values = append(l.values, value{"curl", median(ours.client) - median(undecoded.client), "ms of CPU time for decompression"})
 		l.ratios = append(l.ratios, ratio{"the time of nginx if curl does not decompress", undecoded.elapsed, theirs.elapsed})
 	}

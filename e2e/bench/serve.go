@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"symkeep/internal/store/packing"
 )
 
 // pairsPerRound is more than one, because rates vary more than processor times do.
@@ -90,7 +92,7 @@ func serve(ctx context.Context, cfg config, t *table) error {
 // makeJobs writes the files that the jobs request. It also returns the largest one.
 func makeJobs(dir string) ([]job, *file, error) {
 	small, noSmall := makeSmallFiles(dir)
-	mid, noMid := makeFile(filepath.Join(dir, "mid.debug"), 5<<19, code(100)) // packs to about 1 MiB
+	mid, noMid := makeFile(filepath.Join(dir, "mid.debug"), packing.MinZstdSize-1, code(100)) // the largest that has a CAB file
 	large, noLarge := makeFile(filepath.Join(dir, "large.debug"), 50<<20, code(300))
 	if err := errors.Join(noSmall, noMid, noLarge); err != nil {
 		return nil, nil, err
@@ -148,6 +150,7 @@ func fetch(ctx context.Context, url, encoding string, w io.Writer) error {
 		encoding = "identity" // else the client asks for gzip and decodes it
 	}
 	req.Header.Set("Accept-Encoding", encoding)
+	req.Header.Set("User-Agent", "symkeep") // unknown clients get no zstd
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err

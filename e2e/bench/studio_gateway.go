@@ -18,7 +18,7 @@ import (
 	"symkeep/internal/sys/sleep"
 )
 
-// A gatewayStage has a large debug file on one node. Clients download it with gzip from a second node, the gateway, which has no
+// A gatewayStage has a large debug file on one node. Clients download it with zstd from a second node, the gateway, which has no
 // replica.
 type gatewayStage struct {
 	cfg             config
@@ -29,7 +29,7 @@ type gatewayStage struct {
 	link            *link // from the gateway to the holder
 }
 
-var acceptGzip = []string{"--header", "Accept-Encoding: gzip"}
+var acceptZstd = []string{"--header", "Accept-Encoding: zstd"}
 
 func gatewayDownloads(ctx context.Context, cfg config, t *table) (err error) {
 	s := &gatewayStage{cfg: cfg, table: t, link: &link{roundTrip: 40 * time.Millisecond}}
@@ -109,13 +109,13 @@ func (s *gatewayStage) copiesFetched(ctx context.Context, name string, cache int
 		return err
 	}
 	before, beforeErr := holder.IO()
-	seconds, err := crowd{clients: 40, flags: acceptGzip}.download(ctx, s.url())
+	seconds, err := crowd{clients: 40, flags: acceptZstd}.download(ctx, s.url())
 	after, afterErr := holder.IO()
 	if err := errors.Join(err, beforeErr, afterErr); err != nil {
 		return err
 	}
 	s.table.add(line{
-		work:   fmt.Sprintf("40 gzip clients of a debug file of %d MB, through a node without a replica, %s", s.file.size/1e6, name),
+		work:   fmt.Sprintf("40 zstd clients of a debug file of %d MB, through a node without a replica, %s", s.file.size/1e6, name),
 		values: []value{{"symkeep", seconds, "s"}},
 		checks: atMost("copies fetched", float64(after.WChar-before.WChar)/float64(s.packedSize), 1.5),
 	})
@@ -133,7 +133,7 @@ func (s *gatewayStage) slowClients(ctx context.Context, name string, cache int64
 	for i := range 150 {
 		clients.Go(func() error {
 			sleep.For(running, time.Duration(i)*100*time.Millisecond)
-			err := fetch(running, s.url(), "gzip", slowWriter{running, (1 + i%10) * 1e6})
+			err := fetch(running, s.url(), "zstd", slowWriter{running, (1 + i%10) * 1e6})
 			if running.Err() != nil {
 				return ctx.Err()
 			}
@@ -152,7 +152,7 @@ func (s *gatewayStage) slowClients(ctx context.Context, name string, cache int64
 		return err
 	}
 	s.table.add(line{
-		work:   "150 slow gzip clients of that node, " + name,
+		work:   "150 slow zstd clients of that node, " + name,
 		checks: atMost("MiB of peak memory", float64(status.VmHWM)/(1<<20), 450),
 	})
 	return nil
@@ -177,14 +177,14 @@ func (s *gatewayStage) farReplica(ctx context.Context) error {
 		if err := s.gateway.restartWithCache(ctx, 4*s.packedSize); err != nil {
 			return err
 		}
-		seconds, err := crowd{clients: 1, flags: acceptGzip}.download(ctx, s.url())
+		seconds, err := crowd{clients: 1, flags: acceptZstd}.download(ctx, s.url())
 		if err != nil {
 			return err
 		}
 		rates = append(rates, float64(s.packedSize)/1e6/seconds)
 	}
 	s.table.add(line{
-		work:   "gzip download through that node, 40 ms from the replica (target 100 MB/s)",
+		work:   "zstd download through that node, 40 ms from the replica (target 100 MB/s)",
 		values: []value{{"symkeep", median(rates), "MB/s"}},
 	})
 	return nil

@@ -226,7 +226,7 @@ func testKeyLost(t *testing.T, nodes []*testNode) {
 	n.cfg.PeerAddr, n.cfg.Advertise = "0.0.0.0:0", "192.0.2.1" // the node does not start, so it does not connect to other hosts
 	_, err := New(n.cfg)
 	wantError(t, "start without the key", err, catalog.ErrInvalid)
-	if !strings.Contains(errText(err), "copy it to "+n.keys.Path()) {
+	if text := errText(err); !strings.Contains(text, n.keys.Path()) || !strings.Contains(text, "copy it from another member") {
 		t.Errorf("start without the key = %v, want an error that says where to copy it to", err)
 	}
 }

@@ -21,7 +21,7 @@ func TestGroupsByAdvice(t *testing.T) {
 	if len(groups) != 2 || !strings.Contains(groups[0].Advice, "shop tool daemon`") || !strings.HasPrefix(groups[1].Advice, "Edit the linker script") {
 		t.Errorf("groups = %+v, want one for the two applications and one for the firmware", groups)
 	}
-	const onPage = "Link it; for a third-party binary, accept the gap on the page of its version and push again."
+	const onPage = "Link it; for a third-party binary, accept the gap on the page of its release and push again."
 	if got := groups[0].PageAdvice; got != onPage {
 		t.Errorf("advice on a page = %q, want %q", got, onPage)
 	}

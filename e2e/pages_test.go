@@ -45,7 +45,7 @@ func TestPages(t *testing.T) {
 		{"find", "/ui/find?q=" + strings.TrimPrefix(missing, "/"), "app.pdb"},
 		{"missing-symbol", missing, "app.pdb"},
 		{"missing", "/ui/missing", "app.pdb"},
-		{"retention", "/ui/retention?rules=last%3D1", "keep the newest build"},
+		{"retention", "/ui/retention?rules=last%3D1", "keep the most recently pushed build"},
 		{"usage", "/ui/usage", "Storage"},
 		{"connect", "/ui/connect", "DEBUGINFOD_URLS"}, // the page opens on the browser's operating system
 		{"upload", "/ui/upload", "Upload"},

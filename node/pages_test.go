@@ -114,7 +114,7 @@ func TestOperatorPages(t *testing.T) {
 		}
 		outdated := retentionForm("2")
 		admin.want("/ui/retention", retentionForm("50"), "Saved the retention rules.")
-		admin.want("/ui/retention", outdated, "Someone else has changed the retention settings", "the 50 newest builds")
+		admin.want("/ui/retention", outdated, "Someone else has changed the retention settings", "the 50 most recently pushed builds")
 		admin.want("/ui/retention", retentionForm("1"), "Saved the retention rules.")
 		admin.want("/ui/audit", nil, `changed the retention rules from "last=50" to "last=1"`, "created the token dev", "revoked the token dev", "tried to log in")
 	})

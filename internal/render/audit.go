@@ -83,7 +83,7 @@ var phrases = map[string]phrase{
 	"POST /api/v1/bucket/take-over":               {"take", "took", "over the backup location", ""},
 	"POST /api/v1/bucket/backup":                  {"start", "started", "a backup", ""},
 	"POST /api/v1/bucket/compare":                 {"compare", "compared", "the backup location with the catalog", ""},
-	"POST /api/v1/bucket/compare/all":             {"compare", "compared", "all objects in the backup location with the catalog", ""},
+	"POST /api/v1/bucket/compare/all":             {"start", "started", "a verification of the whole backup", ""},
 	"POST /api/v1/bucket/discard":                 {"discard", "discarded", "a kept backup", ""},
 
 	"POST /api/v1/bucket/take-over/despite-newer": {"take", "took", "over the backup location despite a newer backup", ""},

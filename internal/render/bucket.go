@@ -85,7 +85,7 @@ func Bucket(w io.Writer, st api.BucketStatus) (err error) {
 		row("problem", MissedObjects)
 	}
 	if st.Space != nil && st.Space.Low {
-		f := LowBackupSpace(st.Bucket)
+		f := LowBackupSpace(st.Bucket, st.Space.SizeBytes)
 		row("warning", f.Found+"; "+f.Do)
 	}
 	for _, p := range st.Revived {
@@ -115,7 +115,7 @@ const startBackups = "set the node option SYMKEEP_BACKUP_DIR, or run `symkeep bu
 func sameDisk(st api.BucketStatus) BucketFault {
 	return BucketFault{
 		Found: "the backup directory " + st.URL + " is on the same disk as a node's data, so one failure can destroy both",
-		Do:    "move the backup to another disk or a file server, and mount it at that path",
+		Do:    moveBackupAdvice,
 	}
 }
 
@@ -187,18 +187,28 @@ func BucketFaults(b api.BucketStatus) (faults []BucketFault) {
 		faults = append(faults, sameDisk(b))
 	}
 	if b.Space != nil && b.Space.Low {
-		faults = append(faults, LowBackupSpace(b.Bucket))
+		faults = append(faults, LowBackupSpace(b.Bucket, b.Space.SizeBytes))
 	}
 	return faults
 }
 
 // LowBackupSpace describes a backup directory that is running out of space. It has no figures, so that the text of an alarm stays the same.
-func LowBackupSpace(b catalog.Bucket) BucketFault {
-	return BucketFault{
-		Found: "the backup directory " + b.URL + " is running out of space",
-		Do:    "add disk space, or remove old builds with `symkeep package purge`",
+func LowBackupSpace(b catalog.Bucket, diskBytes int64) BucketFault {
+	const minPurgeShare = 0.05 // of the disk; purging from a smaller backup would free too little
+	f := BucketFault{Found: "the backup directory " + b.URL + " is running out of space"}
+	switch {
+	case b.SameDisk:
+		f.Found += " (part of its disk is reserved for pushes)"
+		f.Do = moveBackupAdvice
+	case float64(b.Bytes) < minPurgeShare*float64(diskBytes):
+		f.Do = "free up or add disk space"
+	default:
+		f.Do = "add disk space, or remove old builds with `symkeep package purge`"
 	}
+	return f
 }
+
+const moveBackupAdvice = "move the backup to another disk or a file server, and mount it at that path"
 
 const checkLifecycleAdvice = "check whether something such as a lifecycle rule is deleting, modifying or archiving objects, then run `symkeep bucket compare`"
 

@@ -29,7 +29,7 @@ func (t Thread) Runs() (runs []Run) {
 	return runs
 }
 
-// Summary returns a one-line replacement for the run, such as "11 library calls: abort < ... < std::map::at". It returns "" if the
+// Summary returns a one-line replacement for the run, such as "11 library calls from std::map::at to abort". It returns "" if the
 // run should be shown in full: application code, a single call, or recursion.
 func (r Run) Summary() string {
 	hasRecursion := slices.ContainsFunc(r.Calls, func(c Call) bool { return c.Repeats != "" })
@@ -48,13 +48,10 @@ func (r Run) Summary() string {
 	}
 	text := Count(len(r.Calls), "library call")
 	names = slices.Compact(names)
-	switch len(names) {
-	case 1:
+	if len(names) == 1 {
 		return text + " in " + names[0]
-	case 2:
-		return text + ": " + names[0] + " < " + names[1]
 	}
-	return text + ": " + names[0] + " < ... < " + names[len(names)-1]
+	return text + " from " + names[len(names)-1] + " to " + names[0]
 }
 
 // Doubtful reports whether any call in the run carries a warning mark, such as "guess" or "scanned".

@@ -18,7 +18,7 @@ func TestRuns(t *testing.T) {
 		want   []string
 	}{
 		"around own code": {[]api.Frame{guessed, libc, own, libc, libc},
-			[]string{"3 library calls: abort < ... < std::map::at true", "price", "2 library calls in libc.so.6 false"}},
+			[]string{"3 library calls from std::map::at to abort true", "price", "2 library calls in libc.so.6 false"}},
 		"no own code":              {[]api.Frame{guessed, guessed}, []string{"abort", "abort"}},
 		"lines that may be frames": {[]api.Frame{guessed, {Text: "?"}, {Offset: 1}, own}, []string{"abort", "?", "0x1", "std::map::at", "price"}},
 	} {

@@ -109,6 +109,13 @@ func (l Lookup) Reason() string {
 	return l.notPushed()
 }
 
+// IsNeverPushed reports whether Reason can only say that nobody has uploaded the symbols.
+func (l Lookup) IsNeverPushed() bool {
+	a := l.Key
+	isUnknown := a != nil && a.Answer == api.AnswerNeverSeen && a.Note == "" && len(a.Upstreams)+len(a.Near) == 0
+	return isUnknown && !l.MayBeOutOfScope() && l.Role != api.KeyImage
+}
+
 // notPushed says what was pushed instead of a file that no package has.
 func (l Lookup) notPushed() string {
 	if l.MayBeOutOfScope() {

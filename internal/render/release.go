@@ -132,10 +132,16 @@ func Commits(r api.Release) string {
 // GapCount returns a text such as "3 gaps, 1 new". It counts a gap once for each platform, as JSON does.
 func GapCount(r api.Release) string {
 	text := Count(len(r.Gaps), "gap")
-	if n := len(slices.DeleteFunc(slices.Clone(r.Gaps), func(g api.ReleaseGap) bool { return !g.New })); n > 0 && len(r.Compared) > 0 {
-		text += ", " + Number(n) + " new"
+	newGaps := len(slices.DeleteFunc(slices.Clone(r.Gaps), func(g api.ReleaseGap) bool { return !g.New }))
+	switch {
+	case newGaps == 0 || len(r.Compared) == 0:
+		return text
+	case len(r.Gaps) == 1:
+		return text + " (new)"
+	case newGaps == len(r.Gaps):
+		return text + " (all new)"
 	}
-	return text
+	return text + " (" + Number(newGaps) + " new)"
 }
 
 // CommandLine joins arguments for a shell.

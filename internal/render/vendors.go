@@ -45,15 +45,16 @@ func UpstreamsToAdd(modules []Lookup) (advice []remedy.Remedy) {
 		}
 	}
 	for _, v := range vendors {
-		names := map[string]bool{}
+		var names []string
 		for _, l := range modules {
 			name := strings.ToLower(l.Name)
 			if a := l.Key; a != nil && a.Answer == api.AnswerNeverSeen && !l.IsWaived() && v.has(name, a) && !slices.ContainsFunc(a.Upstreams, v.isAsked) {
-				names[name] = true
+				names = append(names, CleanLine(name))
 			}
 		}
-		if len(names) > 0 {
-			advice = append(advice, remedy.Say("for %s, %s%s", Count(len(names), v.system+" module"), v.add.With(), v.other))
+		slices.Sort(names)
+		if names = slices.Compact(names); len(names) > 0 {
+			advice = append(advice, remedy.Say("for %s (%s), %s%s", Count(len(names), v.system+" module"), FirstNames(names), v.add.With(), v.other))
 		}
 	}
 	return advice

@@ -101,13 +101,25 @@ func (u *UI) packageCells(r request) func(object string) Cell {
 		if spent < namesTime {
 			began := time.Now()
 			if p, err := u.api.Package(r.Context(), id, 0); err == nil {
-				c.Text = p.Product + " " + p.Version
+				c.Text, c.Note = p.Product+" "+p.Version, pushProblem(p.Package)
 			} else {
 				spent += time.Since(began)
 			}
 		}
 		known[object] = c
 		return c
+	}
+}
+
+// pushProblem returns the state of a package whose push did not succeed, or "". The log only records that a push has started.
+func pushProblem(p catalog.Package) string {
+	switch p.State {
+	case catalog.StateFailed, catalog.StateStuck:
+		return "validation " + string(p.State)
+	case catalog.StateOpen, catalog.StateExpired:
+		return "push not finished"
+	default:
+		return ""
 	}
 }
 

@@ -28,3 +28,12 @@ func TestAuditPage(t *testing.T) {
 	}
 	wantPage(t, f.visit("GET", "/ui/audit?show=refused"), 200, "No matching entries.")
 }
+
+func TestAuditShowsFailedPush(t *testing.T) {
+	for state, want := range map[catalog.State]string{catalog.StateFailed: "validation failed", catalog.StateExpired: "push not finished", catalog.StateGood: "!validation failed"} {
+		f := newFakeAPI(catalog.RoleOperator, state)
+		push := audit.Entry{Time: time.Now(), Action: "POST /api/v1/packages", Outcome: audit.Done, Object: string(pageID)}
+		f.answers["GET /api/v1/cluster/audit"] = api.AuditPage{Entries: []audit.Entry{push}}
+		wantPage(t, f.visit("GET", "/ui/audit"), 200, "pushed a package", want)
+	}
+}

@@ -73,7 +73,7 @@ func (v backupsView) RestoreCommand() string {
 			credentials = " --bucket-credentials-file FILE"
 		}
 	}
-	return "symkeep backup restore " + source + " --data-dir /var/lib/symkeep" + credentials
+	return "symkeep backup restore " + source + " --data-dir DIR" + credentials
 }
 
 // Interval says how often the catalog is saved.

@@ -42,6 +42,9 @@ func TestBackupsPage(t *testing.T) {
 	st.Bucket.Proof, st.Bucket.Proven = catalog.BucketProof{}, time.Now().Add(-3*day)
 	st.Bucket.Compare = catalog.BucketRun{At: time.Now().Add(-2 * time.Hour), Sampled: 2}
 	wantPage(t, f.visit("GET", backupsPath), 200, "All files: verified", "3 days ago", "Daily sample: 2 files", "2 hours ago")
+
+	st.Bucket.Compare.Sampled = 0
+	wantPage(t, f.visit("GET", backupsPath), 200, "!Daily sample")
 }
 
 func TestBackupsPageWithoutLeader(t *testing.T) {
@@ -88,5 +91,23 @@ func TestLostBackupIsRed(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestLowBackupSpaceSuggestsPurgeOnlyIfItHelps(t *testing.T) {
+	const gib = 1 << 30
+	for _, tt := range []struct {
+		bytes    int64
+		sameDisk bool
+		want     []string
+	}{
+		{60 * gib, false, []string{"package purge"}},
+		{43 << 10, false, []string{"Free up or add disk space", "!package purge"}},
+		{43 << 10, true, []string{"Move the backup", "reserved for pushes", "!package purge"}},
+	} {
+		st := backedUp()
+		st.Bucket.Bytes, st.Bucket.SameDisk = tt.bytes, tt.sameDisk
+		st.Bucket.Space = &api.BackupSpace{SizeBytes: 91 * gib, FreeBytes: 31 * gib, ReserveBytes: 18 * gib, Low: true}
+		wantPage(t, apiWithStatus(catalog.RoleOperator, st).visit("GET", backupsPath), 200, append(tt.want, "once only 18 GiB is free")...)
 	}
 }

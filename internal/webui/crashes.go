@@ -113,6 +113,9 @@ func (u *UI) submitCrashes(w http.ResponseWriter, r *http.Request) {
 		up.first, err = checkFound(up.name, up.first)
 	case all.Crashes == 0 && len(unread) == 1:
 		err = invalidFile(unread[0].File + ": " + unread[0].Problem)
+		if len(all.Skipped) == 1 { // the problem of a failed file already includes its remedy
+			err = errmsg.Advise(err, remedy.Say("choose a crash dump, a crash report or a stack trace"))
+		}
 	default:
 		up.first = api.FileStacks{Groups: &all}
 	}

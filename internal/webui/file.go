@@ -22,7 +22,7 @@ type fileView struct {
 type servedFile struct {
 	catalog.File
 	Contents string
-	IDs      []string
+	IDs      []tag // each with its kind as the title
 	Package  Cell
 	Download string // address; empty if the visitor cannot download the file
 }
@@ -74,14 +74,28 @@ func isUnknownNumber(a api.FindResponse) bool {
 }
 
 func (r *findResult) explainUnknownNumber(a api.FindResponse) {
-	r.Mark, r.What, r.Why = "warn", "Nothing matches.", "No commit, build ID or SHA-256 starts with these digits."
+	r.Mark, r.What, r.Why = "warn", "No commit, build ID or SHA-256 starts with these digits.", ""
 	switch {
 	case a.Remedy != "": // the visitor's token may hide the file, as the advice says
 	case len(a.Query) <= maxShortHash:
 		r.Next = "Check them for typing errors."
 	default:
-		r.Next = "Check them for typing errors. If a debugger needs this ID, push the build that it belongs to."
+		r.Next = "If a debugger needs this ID, push the build that it belongs to."
 	}
+}
+
+// labeledIDs returns the IDs of a file, and says what kind each one is.
+func labeledIDs(f catalog.File) (labeled []tag) {
+	kinds := map[string]string{}
+	for _, id := range f.IDs {
+		kinds[id.CodeID] = "Code ID"
+		kinds[id.DebugID] = "Debug ID"
+		kinds[id.BuildID] = "Build ID"
+	}
+	for _, id := range idsOf(f) {
+		labeled = append(labeled, tag{id, kinds[id]})
+	}
+	return labeled
 }
 
 // servedFiles describes the files that debuggers get for a query.
@@ -100,7 +114,7 @@ func (u *UI) servedFiles(r request, a api.FindResponse) (files []servedFile, err
 			continue
 		}
 		f := page.Files[0]
-		file := servedFile{File: f, Contents: render.Contents(f), IDs: idsOf(f), Package: packageLink(id, found.Product, found.Version)}
+		file := servedFile{File: f, Contents: render.Contents(f), IDs: labeledIDs(f), Package: packageLink(id, found.Product, found.Version)}
 		if r.mayRead(found.Product, f) {
 			file.Download = downloadPath(id, f)
 		}

@@ -202,7 +202,7 @@ func TestCrashSaysOnceWhatIsMissing(t *testing.T) {
 	if n := strings.Count(page.Body.String(), "Push the files"); n != 1 {
 		t.Errorf("the page has the advice %d times, want 1", n)
 	}
-	wantPage(t, drop([]string{"shop"}, report("plugin")), 200, "shop: no symbols.", `also missing for <a href="#modules">plugin<`)
+	wantPage(t, drop([]string{"shop"}, report("plugin")), 200, "shop: no symbols.</strong> Push the files", `also missing for <a href="#modules">plugin<`)
 	wantPage(t, drop([]string{"libc.so.6"}, api.ModuleReport{Module: "shop", Complete: true}), 200, `!id="missing"`, "!message good", "!Symbols are missing")
 }
 
@@ -229,6 +229,14 @@ func TestGroupsExplainTheirMarks(t *testing.T) {
 	groups.Groups[0].Guessed = groups.Groups[0].Count
 	f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{Groups: &groups}
 	wantPage(t, f.drop("crashes.zip"), 200, `id="groups"`, ">guess<", "could not be verified")
+}
+
+func TestFileThatIsNoCrashHasRemedy(t *testing.T) {
+	f := crashAPI()
+	groups := api.CrashGroups{Skipped: []api.UnreadFile{{File: "notes.txt", Problem: "no stack frame found"}}}
+	f.answers["POST /api/v1/symbolicate/file"] = api.FileStacks{Groups: &groups}
+	form := "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"notes.txt\"\r\n\r\nnotes\r\n--x--"
+	wantPage(t, f.serve(post(crashesPath, multipartType, strings.NewReader(form))), 400, "no stack frame found", "Choose a crash dump")
 }
 
 func TestRejectedPasteIsKept(t *testing.T) {

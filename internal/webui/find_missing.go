@@ -36,6 +36,9 @@ func newMissingFiles(own []render.Gap, notes []api.Advisory, limit int) (m missi
 	for _, g := range own {
 		l := lookup{g.Lookup}
 		next := moduleGap{[]string{g.Name}, g.Effect(), l.reason(), l.advice()}
+		if !g.HasSymbols && !g.Pending && l.IsNeverPushed() && l.Parts.Remedy.IsZero() { // the reason would repeat the effect
+			next.Reason = ""
+		}
 		i := slices.IndexFunc(m.Gaps, func(other moduleGap) bool {
 			return other.Effect == next.Effect && other.Reason == next.Reason && other.Advice == next.Advice
 		})
@@ -92,7 +95,7 @@ func (m *usedMarks) add(t threadView) {
 		m.Guess = m.Guess || run.Summary() != "" && run.Doubtful()
 		for _, call := range run.Calls {
 			m.Inlined = m.Inlined || call.Inlined
-			m.Scanned = m.Scanned || call.Scanned
+			m.Scanned = m.Scanned || call.Scanned && run.Summary() == "" // a summary shows "guess" instead
 			m.Guess = m.Guess || call.Guess != "" && !call.Scanned || call.Other != ""
 			m.Folded = m.Folded || len(call.Folded) > 0
 			m.Unread = m.Unread || call.Text != ""

@@ -88,7 +88,7 @@ func TestMissingPage(t *testing.T) {
 	}
 
 	answers["/api/v1/missing"] = api.MissingSymbols{Missing: []api.MissingSymbol{{Role: api.KeyDebug, ID: "ab12"}}}
-	const hint = "so the module is unknown"
+	const hint = "so this list cannot show"
 	if _, nameless := load(u, "GET", "/ui/missing", nil); !strings.Contains(nameless, hint) || strings.Contains(page, hint) {
 		t.Errorf("want %q only for a module without a name:\n%s", hint, nameless)
 	}

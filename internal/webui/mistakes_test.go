@@ -114,3 +114,25 @@ func TestAcceptWithoutComparison(t *testing.T) {
 	wantPage(t, f.submit(releasesPath+"/accept", form), 200, "add a pattern under Waivers below", "!`", "!default comparison")
 	wantPage(t, f.submit(releasesPath+"/accept", form+"&previous=none"), 200, "notice warn", "default comparison", `value="none"`)
 }
+
+func TestURLWithoutScheme(t *testing.T) {
+	f := notifyAPI()
+	wantPage(t, f.submit(notificationsPath+"/webhook", "name=new&on=failed&url=chat.example.org/hook"), 400, "the URL has no scheme")
+	wantPage(t, f.submit(settingsPath+"/address", "url=localhost:8480"), 400, "the URL has no scheme")
+}
+
+func TestDeniedPageHasRemedy(t *testing.T) {
+	f := newFakeAPI(catalog.RoleReader, catalog.StateGood)
+	f.answers["GET /api/v1/tokens"] = &api.Error{Status: http.StatusForbidden, Message: "not an operator"}
+	wantPage(t, f.visit("GET", tokensPath), 403, "<h1>Access denied", "Ask an operator")
+}
+
+func TestPackageChangedInAnotherTab(t *testing.T) {
+	page := packagePath(pageID)
+	f := newFakeAPI(catalog.RoleOperator, catalog.StateTrashed)
+	wantPage(t, f.submit(page+"/pin", "pin=1&shown="+pinChecksum("")), 400, "someone has deleted this package", "Restore it first")
+
+	pinned := catalog.Package{ID: pageID, Product: "app" + evil, State: catalog.StateGood, Pin: "pinned by ann"}
+	f.answers["GET /api/v1/packages/"+string(pageID)] = api.PackageStatus{Package: pinned, Protection: &api.Protection{Reason: pinned.Pin}}
+	wantPage(t, f.submit(page+"/delete", ""), 409, "A pin protects this package", "unpin it first")
+}

@@ -153,6 +153,9 @@ func (r request) readWebhook(rule *catalog.NotifyRule) error {
 	if r.param("url") == "" {
 		return badInput("Enter the webhook URL.")
 	}
+	if err := r.requireScheme("url"); err != nil {
+		return err
+	}
 	rule.To = []string{catalog.TargetWebhook + r.param("url")}
 	rule.Format = catalog.WebhookFormat(r.param("format"))
 	rule.Secret = r.param("secret")
@@ -191,7 +194,7 @@ func (u *UI) saveNewRule(r request, rule catalog.NotifyRule) (outcome, error) {
 		return o, err
 	}
 	if findRule(stored.Rules, rule.Name) != nil {
-		return o, badInputWith("Choose another name, or click Edit next to that rule.", "A rule named %.80q already exists.", rule.Name)
+		return o, badInputWith("Choose another name.", "A rule named %.80q already exists.", rule.Name)
 	}
 	saved, err := u.api.SetNotifyRule(r.Context(), rule)
 	o.Warnings = saved.Warnings

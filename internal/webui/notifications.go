@@ -125,7 +125,7 @@ func (u *UI) submitMail(r request) (outcome, error) {
 		return o, err
 	}
 	if r.param("from") == "" && len(r.list("to")) > 0 {
-		return o, badInput("Enter a sender address that your SMTP relay accepts.")
+		return o, badInputWith("Enter an address that your SMTP relay accepts.", "Nothing was saved, because the sender is empty.")
 	}
 	mail, err := u.api.SetMail(r.Context(), api.MailRequest{From: new(r.param("from")), To: new(r.list("to"))})
 	switch {

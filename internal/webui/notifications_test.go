@@ -72,6 +72,9 @@ func TestRecipientsWithoutRelay(t *testing.T) {
 	f.answers["GET /api/v1/cluster/mail"], f.answers["POST /api/v1/cluster/mail"] = mail, mail
 	wantPage(t, f.submit(notificationsPath+"/mail", "from=a@x.org&to=b@x.org"), 200, "notice warn", "are saved, but", "!notice good")
 	wantPage(t, f.visit("GET", notificationsPath), 200, "The setup of n1, n2 is incomplete", "No relay")
+
+	f.answers["POST /api/v1/cluster/notify/test"] = api.NotifyTestResponse{Results: []api.NotifyTestResult{{Target: "b@x.org", Error: "no relay"}}}
+	wantPage(t, f.submit(notificationsPath+"/mail", "from=a@x.org&to=b@x.org&test=1"), 200, "No relay", "!is incomplete")
 }
 
 func TestFailedTestIsNotGreen(t *testing.T) {

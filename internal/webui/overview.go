@@ -23,6 +23,12 @@ type overviewView struct {
 	Counted   string     // age of verdicts and storage; empty if they are up to date
 }
 
+// IsClusterWell reports whether the Cluster page begins in green.
+func (v overviewView) IsClusterWell() bool {
+	cluster := clusterView{ClusterStatus: *v.Cluster, BackupFailing: v.Attention.Backup.Failing}
+	return cluster.Healthy && !cluster.NeedsAttention()
+}
+
 // nodesTime is how long the first page waits for answers of other nodes.
 const nodesTime = 100 * time.Millisecond
 

@@ -77,3 +77,10 @@ func TestBucketOnPages(t *testing.T) {
 		}
 	}
 }
+
+func TestOverviewIsNotHealthyWithAlarm(t *testing.T) {
+	f := wellAPI()
+	alarms := []catalog.Alarm{{Code: catalog.AlarmNotifySetup, Text: "no relay"}}
+	f.answers["GET /api/v1/cluster"] = api.ClusterStatus{ClusterID: "c", Leader: "n1", Healthy: true, Alarms: alarms}
+	wantPage(t, f.visit("GET", Root), 200, "no relay", "!The cluster is healthy")
+}

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ type packageView struct {
 	api.PackageStatus
 	Who       string // user or CI job that pushed the package
 	MayChange bool   // the visitor may change the package
+	FixedIn   string // the version that has fixed the failure, if it is another one
 	Causes    int    // of the errors; 0 if each error is a cause, or if not all files were searched
 	Searched  int    // number of files whose findings are listed; 0 means all
 	Unserved  int    // searched files that debuggers cannot get
@@ -31,6 +33,14 @@ type packageView struct {
 
 // Served returns how many of the searched files debuggers get, if the package is good.
 func (v packageView) Served() int { return cmp.Or(v.Searched, v.Files) - v.Unserved }
+
+// ShownFolder returns CommonFolder, unless it is only the name that upload.js gives to files without a folder.
+func (v packageView) ShownFolder() string {
+	if v.CommonFolder == "upload/" {
+		return ""
+	}
+	return v.CommonFolder
+}
 
 // Running reports whether the package does not have a verdict yet.
 func (v packageView) Running() bool {
@@ -91,6 +101,11 @@ func (u *UI) packagePage(r request) (*Page, error) {
 	v := packageView{PackageStatus: st, MayChange: r.mayChange(st.Product)}
 	if st.Origin != nil {
 		v.Who = st.Origin.Pusher()
+	}
+	if fixedBy := st.Failure.FixedBy; fixedBy != "" {
+		if later, err := u.api.Package(r.Context(), fixedBy, 0); err == nil && later.Version != st.Version {
+			v.FixedIn = later.Version
+		}
 	}
 	files, err := u.addFiles(r, &v)
 	if err != nil {
@@ -204,12 +219,15 @@ func onPackage(r request, text string) (catalog.PackageID, outcome) {
 
 func (u *UI) deletePackage(r request) (outcome, error) {
 	id, o := onPackage(r, "Deleted the package.")
-	current, err := u.api.Package(r.Context(), id, 0)
+	current, err := u.api.PackageDetails(r.Context(), id)
 	if err != nil {
 		return o, err
 	}
 	if current.State == catalog.StateTrashed {
 		return o, badInput("Someone has already deleted this package.")
+	}
+	if (packageView{PackageStatus: current}).NeedsUnpin() { // the page says what to do
+		return o, badForm(http.StatusConflict, "", "A pin protects this package.")
 	}
 	plan, err := u.api.PlanPackages(r.Context(), api.PlanRequest{Change: api.ChangeDelete, Packages: []catalog.PackageID{id}})
 	if err != nil {
@@ -267,6 +285,9 @@ func (u *UI) pinPackage(r request) (outcome, error) {
 	if r.FormValue("pin") == "" {
 		o.Text = "Unpinned the package."
 		return o, u.api.Unpin(r.Context(), id, api.DeleteRequest{})
+	}
+	if current.State == catalog.StateTrashed {
+		return o, badInputWith("Restore it first.", "Nothing was pinned, because someone has deleted this package.")
 	}
 	if err := u.api.Pin(r.Context(), id, api.DeleteRequest{Reason: r.param("reason")}); err != nil {
 		return o, err

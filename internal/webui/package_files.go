@@ -84,8 +84,8 @@ type tag struct{ Text, Title string }
 
 // qualityTags describes what a debugger can show with a file of each quality.
 var qualityTags = map[catalog.Quality]tag{
-	catalog.QualityPublic: {"names", "function names"}, catalog.QualityLines: {"lines", "source lines"}, catalog.QualityTypes: {"types", "types and variables"},
-	catalog.QualityUnwind: {"stacks", "call stacks"}, catalog.QualitySources: {"sources", "source text"},
+	catalog.QualityPublic: {"function names", "function names"}, catalog.QualityLines: {"lines", "source lines"}, catalog.QualityTypes: {"types", "types and variables"},
+	catalog.QualityUnwind: {"unwind info", "call stacks"}, catalog.QualitySources: {"sources", "source text"},
 }
 
 // addFiles adds a page of the files of a package to its view. It returns the table for exports.

@@ -262,7 +262,7 @@ func packageState(p catalog.Package) Cell {
 	case p.Failure.NeedsAction:
 		cell.Mark = "bad"
 	case p.Failure.FixedBy != "":
-		cell.Text, cell.Mark = cell.Text+", fixed", "quiet"
+		cell.Text, cell.Mark = cell.Text+", fixed later", "quiet"
 	}
 	return cell
 }

@@ -79,6 +79,9 @@ type gapView struct {
 	Mark   string      // its color; empty for a note
 }
 
+// IsFailure reports whether the gap is a failed push.
+func (g gapView) IsFailure() bool { return g.Kind == api.GapFailed }
+
 // Bounds of the page of a version.
 const maxGapCards, maxGapFiles = 100, 30
 

@@ -79,6 +79,9 @@ func (u *UI) acceptGaps(r request) (outcome, error) {
 	}
 	stored, err := u.api.AcceptGaps(r.Context(), q)
 	o.Text = "Saved " + render.Count(len(stored.Acceptances), "waiver") + " for " + q.Product + "."
+	if q.Gaps != nil {
+		o.Text = "Accepted " + render.Count(len(q.Gaps), "gap") + "."
+	}
 	if stored.Reach != "" {
 		o.Text += " " + stored.ReachAdvice.Page()
 	}

@@ -19,10 +19,10 @@ func TestAcceptOnPage(t *testing.T) {
 	f.answers["GET /api/v1/releases/accepted"] = api.Acceptances{Acceptances: []catalog.Acceptance{{Pattern: "vendor/", By: "nightly", Reason: evil}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200,
-		"2 gaps, 2 new", "Linux x64, Windows x64", "Windows x64: No PDB", checksum(gaps), "Accepted by nightly", "Withdraw", "only checks what was pushed")
+		"2 gaps (all new)", "Linux x64, Windows x64", "Windows x64: No PDB", checksum(gaps), "Accepted by nightly", "Withdraw", "only checks what was pushed")
 	const form = "product=shop&version=2&gaps="
 	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps[:1])), 400, "the gaps have changed")
-	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps)), 200, "waivers for shop")
+	wantPage(t, f.submit("/ui/releases/accept", form+checksum(gaps)), 200, "Accepted 2 gaps")
 	f.answers["POST /api/v1/releases/check"] = api.Release{Product: "shop", Version: "2", Complete: true, Platforms: []api.ReleasePlatform{{Programs: 3, Lines: 1}}}
 	wantPage(t, f.visit("GET", releasePath("shop", "2")), 200, "available for 1 of 3 pushed binaries", "!every pushed")
 }
@@ -42,7 +42,7 @@ func TestEachGapHasOneAction(t *testing.T) {
 	_, section, _ := strings.Cut(page, `<section id="gaps">`)
 	section, rest, _ := strings.Cut(section, "</section>")
 	cards := strings.Split(section, `class="card finding`)[1:]
-	for i, want := range []string{"Accept this gap", "Open the package", "Open the package"} {
+	for i, want := range []string{"Accept this gap", "Open the failed package", "Open the package"} {
 		if actions := strings.Count(cards[i], "<form") + strings.Count(cards[i], "<a "); actions != 1 || !strings.Contains(cards[i], want) {
 			t.Errorf("the %s gap has %d actions, want only %q:\n%s", gaps[i].Kind, actions, want, cards[i])
 		}
@@ -92,7 +92,7 @@ func TestAcceptOnPackagePage(t *testing.T) {
 	noLines := []catalog.Finding{catalog.NewFinding("GEN-NOLINES", catalog.Error, "no line information")}
 	f.answers[row+"/files"] = api.FilesPage{Files: []catalog.File{{Path: "bin/pay.dll", Findings: noLines}, {Path: "bin/zip.dll", Findings: noLines}}}
 	f.answers["POST /api/v1/releases/accept"] = api.Acceptances{}
-	wantPage(t, f.visit("GET", page), 200, `value="pay.dll"`, `value="zip.dll"`, "Accept and retry validation")
+	wantPage(t, f.visit("GET", page), 200, `value="pay.dll"`, `value="zip.dll"`, "Accept and retry validation", `!.dll" checked`)
 	wantPage(t, f.submit(page+"/accept", "product=shop"), 400, "Select the files")
 	wantPage(t, f.submit(page+"/accept", "product=shop&file=pay.dll&file=zip.dll"), 200, "Accepted the gaps of 2 files")
 	asked := strings.Join(f.asked, "\n")
@@ -116,5 +116,18 @@ func TestFailureIsRedOnlyWhileItNeedsAction(t *testing.T) {
 		f.answers["GET /api/v1/packages"] = api.PackagesPage{Packages: []catalog.Package{p}}
 		wantPage(t, f.visit("GET", "/ui/packages/"+string(pageID)), 200, `"message `+tt.mark+`"><strong>Failed`, tt.text)
 		wantPage(t, f.visit("GET", "/ui/packages"), 200, `"mark `+tt.mark+`">failed`)
+	}
+}
+
+func TestFailureFixedInAnotherVersion(t *testing.T) {
+	f := newFakeAPI(catalog.RolePusher, catalog.StateFailed)
+	failed := catalog.Package{ID: pageID, Version: "2.1", State: catalog.StateFailed, Failure: catalog.FailureState{FixedBy: "LATER"}}
+	f.answers["GET /api/v1/packages/"+string(pageID)] = api.PackageStatus{Package: failed}
+	for version, want := range map[string][]string{
+		"2.1": {"has fixed it"},
+		"2.2": {"Version 2.2", "does not replace the files of 2.1", "!has fixed it"},
+	} {
+		f.answers["GET /api/v1/packages/LATER"] = api.PackageStatus{Package: catalog.Package{Version: version}}
+		wantPage(t, f.visit("GET", packagePath(pageID)), 200, want...)
 	}
 }

@@ -211,10 +211,14 @@ func (r ruleRow) Words() string {
 		return scope + ": keep every package."
 	}
 	var kept []string
+	newest := "most recently pushed"
+	if catalog.ImportFilter(r.Imported) == catalog.OnlyImported { // their build date counts
+		newest = "newest"
+	}
 	if r.Last == "1" {
-		kept = append(kept, "the newest build")
+		kept = append(kept, "the "+newest+" build")
 	} else if r.Last != "" {
-		kept = append(kept, "the "+r.Last+" newest builds")
+		kept = append(kept, "the "+r.Last+" "+newest+" builds")
 	}
 	for _, f := range [][2]string{{r.Days, "packages younger than "}, {r.Used, "packages used within "}} {
 		if n, err := strconv.Atoi(f[0]); err == nil {
@@ -229,7 +233,7 @@ func (r ruleRow) exceptions() string {
 	rule := catalog.RetentionRule{Product: r.Product, Imported: catalog.ImportFilter(r.Imported)}
 	var kept []string
 	if rule.Imported != catalog.NotImported && !rule.MayDelete("", true) {
-		kept = append(kept, "imports")
+		kept = append(kept, "imported packages")
 	}
 	if rule.Applies(catalog.SystemProduct, "") && !rule.MayDelete(catalog.SystemProduct, false) {
 		kept = append(kept, "system libraries")
@@ -237,5 +241,5 @@ func (r ruleRow) exceptions() string {
 	if len(kept) == 0 {
 		return ""
 	}
-	return ", but never " + strings.Join(kept, " or ")
+	return ", except " + strings.Join(kept, " and ")
 }

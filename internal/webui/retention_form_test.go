@@ -109,14 +109,14 @@ func FuzzRuleForm(f *testing.F) {
 
 func TestRuleWords(t *testing.T) {
 	for text, want := range map[string]string{
-		"last=1":                            "All products: keep the newest build. Delete the others, but never imports or system libraries.",
+		"last=1":                            "All products: keep the most recently pushed build. Delete the others, except imported packages and system libraries.",
 		"product=app forever":               "Product app: keep every package.",
-		"branch=main last=50 days=1 used=7": "All products, branch main: keep the 50 newest builds, and packages younger than 1 day, and packages used within 7 days. Delete the others, but never imports or system libraries.",
+		"branch=main last=50 days=1 used=7": "All products, branch main: keep the 50 most recently pushed builds, and packages younger than 1 day, and packages used within 7 days. Delete the others, except imported packages and system libraries.",
 
-		"product=app last=1":                "Product app: keep the newest build. Delete the others, but never imports.",
+		"product=app last=1":                "Product app: keep the most recently pushed build. Delete the others, except imported packages.",
 		"product=app imported=yes last=1":   "Product app, imports only: keep the newest build. Delete the others.",
-		"product=s* imported=no last=1":     "Product s*, except imports: keep the newest build. Delete the others, but never system libraries.",
-		"product=system imported=no last=1": "Product system, except imports: keep the newest build. Delete the others.",
+		"product=s* imported=no last=1":     "Product s*, except imports: keep the most recently pushed build. Delete the others, except system libraries.",
+		"product=system imported=no last=1": "Product system, except imports: keep the most recently pushed build. Delete the others.",
 	} {
 		if got := rowsOfRules([]string{text})[0].Words(); got != want {
 			t.Errorf("%s = %q, want %q", text, got, want)

@@ -30,8 +30,8 @@ func TestSearch(t *testing.T) {
 		{"dead", false, api.FileMatches{}, []string{"Search for", "<mark>dead"}},
 		{"zebra/okapi", false, api.FileMatches{}, []string{"Nothing matches."}},
 		{id, false, api.FileMatches{Builds: []api.ModuleBuild{build}}, []string{"No commit, build ID or SHA-256"}}, // purged since the search
-		{id + "00", false, api.FileMatches{}, []string{"Nothing matches.", "If a debugger needs this ID"}},
-		{"4f2a91c0ab12", false, api.FileMatches{}, []string{"Nothing matches.", "typing errors", "!ush the"}},
+		{id + "00", false, api.FileMatches{}, []string{"starts with these digits", "If a debugger needs this ID", "!typing errors"}},
+		{"4f2a91c0ab12", false, api.FileMatches{}, []string{"starts with these digits", "typing errors", "!ush the"}},
 		{"a.pdb/" + id + "/a.pdb", true, api.FileMatches{}, []string{"<h1>a.pdb", "This server does not have a.pdb."}},
 	} {
 		f := newFakeAPI(catalog.RoleReader, catalog.StateGood)

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -58,7 +59,7 @@ func (v settingsView) Removable() (names []string) {
 
 func (u *UI) setAddress(r request) (outcome, error) {
 	o := outcome{Next: settingsPath}
-	if err := r.requireField("url"); err != nil {
+	if err := cmp.Or(r.requireField("url"), r.requireScheme("url")); err != nil {
 		return o, err
 	}
 	saved, err := u.api.SetMail(r.Context(), api.MailRequest{URL: new(r.param("url"))})

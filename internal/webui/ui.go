@@ -193,6 +193,14 @@ func (r request) requireField(name string) error {
 	return nil
 }
 
+// requireScheme returns an error if the URL in a field has no scheme. It does not quote the URL, which may contain a secret.
+func (r request) requireScheme(name string) error {
+	if address := r.param(name); address != "" && !strings.Contains(address, "://") {
+		return badInputWith("Add https:// or http:// in front of it.", "Nothing was saved, because the URL has no scheme.")
+	}
+	return nil
+}
+
 // mayChange reports whether the visitor may change the packages of a product.
 func (r request) mayChange(product string) bool {
 	return r.who.Grant().MayChange(product)
@@ -244,7 +252,16 @@ func (u *UI) fail(w http.ResponseWriter, r *http.Request, who api.Identity, err 
 		http.Redirect(w, r, loginPath(r), http.StatusSeeOther)
 		return
 	}
-	if p.Status == http.StatusInternalServerError {
+	switch p.Status {
+	case http.StatusForbidden:
+		p.Title = "Access denied"
+		lacksPermission := who.Role != "" && r.Method == http.MethodGet
+		if lacksPermission && errmsg.RemedyOf(err).IsZero() {
+			p.Content = sentence(message(err)) + "\nAsk an operator for a token that can open this page."
+		}
+	case http.StatusNotFound:
+		p.Title = "Not found"
+	case http.StatusInternalServerError:
 		u.log.Error("cannot render page", "route", r.URL.Path, "err", err)
 	}
 	if err := u.render(w, r, who, p); err != nil {

@@ -42,7 +42,7 @@ var (
 	Discard          = define("discard", "run `symkeep package discard {1}`", "click Discard on the package's page")
 	RerunOrIgnore    = define("rerun-or-ignore", "rerun the job or use `--ignore {1}`", "rerun the job")
 	AcceptEverywhere = define("accept-everywhere", "To accept every gap in these files in all versions, run `symkeep release accept {1}`.",
-		"To accept their gaps in all releases, add a pattern under Waivers below.")
+		"To cover all releases, add a pattern under Waivers below.")
 )
 
 // Remedies about crashes.

@@ -165,8 +165,8 @@ func (s *Service) Lead(ctx context.Context) error {
 		if st.NotBackingUp != nil && st.NotBackingUp.UnsavedPushes {
 			stopped = st.NotBackingUp.String()
 		}
-		if s.lastSpace().Low {
-			f := render.LowBackupSpace(st.Bucket)
+		if sp := s.lastSpace(); sp.Low {
+			f := render.LowBackupSpace(st.Bucket, sp.Size)
 			low = f.Found + ": " + f.Do
 		}
 		s.SetAlarm(catalog.AlarmBackupDiskLow, low)

@@ -42,7 +42,7 @@ func TestSearchShowsStoredFile(t *testing.T) {
 			wantPage(n, searchPath(text), "lib1.so.sym</h1>", "message good", sum, ">Download<", "/ui/packages/"+string(id))
 		}
 		wantPage(n, searchPath(sum[:11]+"x"), "Nothing matches.")
-		wantPage(n, searchPath("4f2a91c0ab12"), "Nothing matches.", "typing errors")
+		wantPage(n, searchPath("4f2a91c0ab12"), "starts with these digits", "typing errors")
 
 		for product, want := range map[string]int{"app": 1, "other": 0} {
 			ctx := access.WithScope(t.Context(), catalog.Scope{Products: []string{product}})

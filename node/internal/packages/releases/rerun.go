@@ -77,7 +77,7 @@ func (g *program) isSameBuildAs(o *program) bool {
 	return g.main.sameBuild(o.main) || g.main.digest == o.main.digest
 }
 
-const otherBuildText = " A later push has another build, but no CI system has identified it as a rerun, so it may come from another job."
+const otherBuildText = " A later push contains a different build, which may come from another job."
 
 // adviceOnOtherBuild explains how to remove a package that a later one has not replaced.
 func (c *checker) adviceOnOtherBuild(id catalog.PackageID) remedy.Remedy {
@@ -85,7 +85,7 @@ func (c *checker) adviceOnOtherBuild(id catalog.PackageID) remedy.Remedy {
 	if c.isPinned(id) {
 		removal = remedy.UnpinAndDelete.With(string(id))
 	}
-	return remedy.Say("If the later build replaces this one, %s. Otherwise, rerun the job, or push this build with its missing files.", removal)
+	return remedy.Say("If the later build replaces this one, %s. Otherwise, push this build with its missing files.", removal)
 }
 
 // runID returns a catalog.Origin.Run without its attempt.

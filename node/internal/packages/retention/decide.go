@@ -134,8 +134,10 @@ func (e *evaluator) keeps(r catalog.RetentionRule, p *entry, newer int) (why str
 		return "kept unless its rule says " + p.requiredFilters(), true
 	case r.Last > 0 && p.undated:
 		return "imported without a build date, so it may be among the newest", true
+	case r.Last > 0 && newer == 0:
+		return "the newest build", true
 	case newer < r.Last:
-		return fmt.Sprintf("build %d of the %d newest", newer+1, r.Last), true
+		return fmt.Sprintf("among the %d newest builds", r.Last), true
 	case r.Days > 0 && age < days(r.Days):
 		return fmt.Sprintf("%s old, kept for %s", daysText(age), daysText(days(r.Days))), true
 	case r.Used > 0 && p.used > 0 && idle < days(r.Used+1): // nodes report a use up to a day late

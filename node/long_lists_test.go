@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/url"
@@ -20,8 +21,10 @@ import (
 	"symkeep/internal/auth/oidc/oidctest"
 	"symkeep/internal/catalog"
 	"symkeep/internal/render"
+	"symkeep/internal/testenv/crawler"
 	"symkeep/internal/testenv/fulltest"
 	"symkeep/internal/testenv/memnet"
+	"symkeep/internal/webui"
 )
 
 const longList = 250
@@ -101,6 +104,9 @@ var listPages = map[string]map[string]exportCheck{
 	},
 }
 
+// extraPages have lists that no link leads to, and that have no export.
+var extraPages = []string{"/ui/manual/?q=package"}
+
 // TestLongLists crawls the web interface of a node whose lists are longer than a page. It follows every link to a next page and every
 // export, and compares their rows with each other and with the API. It fails if it finds an export that listPages does not describe.
 func TestLongLists(t *testing.T) {
@@ -111,24 +117,23 @@ func TestLongLists(t *testing.T) {
 		for address, tables := range listPages {
 			checks[l.fill.Replace(address)] = tables
 		}
-		c := newCrawler(l, slices.Sorted(maps.Keys(checks)))
 		checkedTables := map[string]bool{}
 		for address, tables := range checks {
 			for table := range tables {
-				checkedTables[c.route(address)+" "+table] = true
+				checkedTables[l.crawler.Route(address)+" "+table] = true
 			}
 		}
-		for page := range c.pages() {
-			for table := range checks[page.address] {
-				if page.lists[table].export == "" {
-					t.Errorf("%s has no export of the table %s", page.address, table)
+		for page := range l.crawler.Pages(append(slices.Sorted(maps.Keys(checks)), extraPages...)) {
+			for table := range checks[page.Address] {
+				if page.Lists[table].Export == "" {
+					t.Errorf("%s has no export of the table %s", page.Address, table)
 				}
 			}
-			for table, list := range page.lists {
-				if list.export != "" && !checkedTables[c.route(page.address)+" "+table] {
-					t.Errorf("%s: add the table %s to listPages", page.address, table)
+			for table, list := range page.Lists {
+				if list.Export != "" && !checkedTables[l.crawler.Route(page.Address)+" "+table] {
+					t.Errorf("%s: add the table %s to listPages", page.Address, table)
 				}
-				l.checkList(page, table, checks[page.address][table])
+				l.checkList(page, table, checks[page.Address][table])
 			}
 		}
 	})
@@ -136,7 +141,8 @@ func TestLongLists(t *testing.T) {
 
 type longLists struct {
 	*testNode
-	fill *strings.Replacer
+	crawler *crawler.Crawler
+	fill    *strings.Replacer
 }
 
 // symbolsOf returns a Breakpad file of a module. All of them have the same beginning of their ID.
@@ -189,7 +195,9 @@ func newLongLists(t *testing.T) longLists {
 		t.Fatal(err)
 	}
 	time.Sleep(20 * time.Minute) // for the statistics and the notifications
-	return longLists{n, strings.NewReplacer("{files}", string(manyFiles), "{key}", url.QueryEscape(shared.lookup()), "{id}", "abcdef",
+	routes := webui.New(nil, slog.New(slog.DiscardHandler), nil, nil).Routes()
+	pages := crawler.New(t, routes, func(address string) (int, string) { return n.sendRequest("GET "+address, "") })
+	return longLists{n, pages, strings.NewReplacer("{files}", string(manyFiles), "{key}", url.QueryEscape(shared.lookup()), "{id}", "abcdef",
 		"{near}", "game.so/"+strings.Repeat("1", 33)+"/game.so.sym",
 		"{sha256}", fmt.Sprintf("%x", sha256.Sum256(shared.bytes)))}
 }
@@ -272,20 +280,20 @@ var shownInOtherForm = []string{"findings", "gaps", "others"}
 var exportedOnly = []string{"Also in"}
 
 // checkList compares the pages of a list with its export, and the export with the API. check may be zero.
-func (l longLists) checkList(first webPage, table string, check exportCheck) {
+func (l longLists) checkList(first crawler.Page, table string, check exportCheck) {
 	l.t.Helper()
 	rows, last := l.browse(first, table)
-	if first.lists[table].export == "" {
+	if first.Lists[table].Export == "" {
 		return
 	}
-	exported := l.export(first.lists[table].export)
-	if fromLast := l.export(last.lists[table].export); len(fromLast) != len(exported) {
-		l.t.Errorf("%s exports %d rows of %s, but the first page %d", last.address, len(fromLast), table, len(exported))
+	exported := l.export(first.Lists[table].Export)
+	if fromLast := l.export(last.Lists[table].Export); len(fromLast) != len(exported) {
+		l.t.Errorf("%s exports %d rows of %s, but the first page %d", last.Address, len(fromLast), table, len(exported))
 	}
 	isLeftOut := len(rows) == 0 && check.values == nil // as Retention does without rules; the examples in listPages must show theirs
 	isShown := !isLeftOut && !slices.Contains(shownInOtherForm, table)
-	if isShown && len(rows) != len(exported) && !first.changesOnlyNewest {
-		l.t.Errorf("%s: the pages of %s have %d rows, but its export has %d", first.address, table, len(rows), len(exported))
+	if isShown && len(rows) != len(exported) && !first.ChangesOnlyNewest {
+		l.t.Errorf("%s: the pages of %s have %d rows, but its export has %d", first.Address, table, len(rows), len(exported))
 	}
 	if check.values == nil {
 		return
@@ -296,18 +304,18 @@ func (l longLists) checkList(first webPage, table string, check exportCheck) {
 	}
 	want := check.values(l)
 	if len(want) == 0 || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		l.t.Errorf("%s exports %d rows of %s, but the API has %d:\n%.300q\n%.300q", first.address, len(got), table, len(want), fmt.Sprint(got), fmt.Sprint(want))
+		l.t.Errorf("%s exports %d rows of %s, but the API has %d:\n%.300q\n%.300q", first.Address, len(got), table, len(want), fmt.Sprint(got), fmt.Sprint(want))
 	}
 	if !isShown || slices.Contains(exportedOnly, check.column) {
 		return
 	}
-	if first.changesOnlyNewest && len(got) > len(rows) { // the export may begin with older ones
+	if first.ChangesOnlyNewest && len(got) > len(rows) { // the export may begin with older ones
 		start := slices.IndexFunc(got, func(value string) bool { return strings.Contains(rows[0], value) })
 		got = got[max(start, 0):]
 	}
 	for i := range min(len(rows), len(got)) {
 		if !strings.Contains(rows[i], got[i]) {
-			l.t.Errorf("%s: row %d of %s is %q, want %q", first.address, i+1, table, rows[i], got[i])
+			l.t.Errorf("%s: row %d of %s is %q, want %q", first.Address, i+1, table, rows[i], got[i])
 			return
 		}
 	}
@@ -339,47 +347,47 @@ var extent = regexp.MustCompile(`Showing ([\d,]+)–([\d,]+) of (at least )?([\d
 
 // browse follows the links to the next pages of a list, and returns all rows and the last page. It checks what each page says about
 // the list, and that the lists of a page do not affect each other.
-func (l longLists) browse(page webPage, table string) (rows []string, last webPage) {
+func (l longLists) browse(page crawler.Page, table string) (rows []string, last crawler.Page) {
 	l.t.Helper()
 	var totals []string
 	for {
-		list := page.lists[table]
-		from, to := render.Number(len(rows)+1), render.Number(len(rows)+len(list.rows))
-		m := extent.FindStringSubmatch(list.extent)
-		isPaged := len(rows) > 0 || list.next != ""
+		list := page.Lists[table]
+		from, to := render.Number(len(rows)+1), render.Number(len(rows)+len(list.Rows))
+		m := extent.FindStringSubmatch(list.Extent)
+		isPaged := len(rows) > 0 || list.Next != ""
 		if isPaged && (m == nil || m[1] != from || m[2] != to) {
-			l.t.Errorf("%s: table %s says %q, want rows %s to %s", page.address, table, list.extent, from, to)
+			l.t.Errorf("%s: table %s says %q, want rows %s to %s", page.Address, table, list.Extent, from, to)
 		}
 		if m != nil && m[3] == "" {
 			totals = append(totals, m[4])
 		}
-		rows = append(rows, list.rows...)
-		if list.next == "" {
+		rows = append(rows, list.Rows...)
+		if list.Next == "" {
 			break
 		}
 		page = l.turn(page, table)
-		for other, otherList := range page.lists {
-			if isSecondPage := len(rows) == len(list.rows); isSecondPage && other != table && otherList.next != "" {
+		for other, otherList := range page.Lists {
+			if isSecondPage := len(rows) == len(list.Rows); isSecondPage && other != table && otherList.Next != "" {
 				l.turn(page, other)
 			}
 		}
 	}
 	if slices.ContainsFunc(totals, func(total string) bool { return total != render.Number(len(rows)) }) {
-		l.t.Errorf("%s: the pages of %s give its length as %q, but have %d rows", page.address, table, totals, len(rows))
+		l.t.Errorf("%s: the pages of %s give its length as %q, but have %d rows", page.Address, table, totals, len(rows))
 	}
 	return rows, page
 }
 
 // turn opens the next page of one list, and checks that the heading and the other lists stay as they were.
-func (l longLists) turn(page webPage, table string) webPage {
+func (l longLists) turn(page crawler.Page, table string) crawler.Page {
 	l.t.Helper()
-	next := l.openPage(page.lists[table].next)
-	if next.heading != page.heading || len(next.lists[table].rows) == 0 {
-		l.t.Fatalf("%s has the heading %q and %d rows of %s, want more of %q", next.address, next.heading, len(next.lists[table].rows), table, page.heading)
+	next := l.crawler.Open(page.Lists[table].Next)
+	if next.Heading != page.Heading || len(next.Lists[table].Rows) == 0 {
+		l.t.Fatalf("%s has the heading %q and %d rows of %s, want more of %q", next.Address, next.Heading, len(next.Lists[table].Rows), table, page.Heading)
 	}
-	for other, list := range page.lists {
-		if other != table && !slices.Equal(next.lists[other].rows, list.rows) {
-			l.t.Errorf("%s: the next page of %s has changed the rows of %s", next.address, table, other)
+	for other, list := range page.Lists {
+		if other != table && !slices.Equal(next.Lists[other].Rows, list.Rows) {
+			l.t.Errorf("%s: the next page of %s has changed the rows of %s", next.Address, table, other)
 		}
 	}
 	return next

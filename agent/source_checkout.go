@@ -23,7 +23,7 @@ func withParents(dir string) (dirs []string) {
 	return dirs
 }
 
-// checkoutRoot returns the real path of the top directory of the checkout, or that of the working directory if it is in none.
+// checkoutRoot returns the top directory of the checkout, with symbolic links resolved. Outside a checkout, it returns the working directory.
 func checkoutRoot() string {
 	workDir := realPath(".")
 	for _, dir := range withParents(workDir) {

@@ -6,7 +6,8 @@ import (
 	"symkeep/internal/api"
 )
 
-// A text that consists only of addresses, such as the program counter that a device has reported. Within other text, a number is no frame.
+// This form is a plain list of addresses, such as the program counter that a device has reported. If the text contains anything else,
+// its numbers are not treated as frames.
 
 var _ = register(&form{recognize: IsAddressList, rank: rankUnknown, document: readAddresses})
 

@@ -30,7 +30,7 @@ type fault struct {
 
 // A faultLog collects the faults of a text.
 type faultLog struct {
-	fault // the one that is being read
+	fault // the current fault
 	text  *crashText
 }
 

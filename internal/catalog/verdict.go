@@ -125,6 +125,13 @@ func (r FileReport) IsExtended() bool {
 	return hasSystem || r.SourceSearch != SourceSearch{}
 }
 
+// WithoutExtensions returns a copy of the report for which IsExtended is false.
+func (r FileReport) WithoutExtensions() FileReport {
+	r.IDs = WithoutSystems(r.IDs)
+	r.SourceSearch = SourceSearch{}
+	return r
+}
+
 // WithoutSystems returns a copy of all in the form that the catalog stores below feature level 21.
 func WithoutSystems(all []IDs) []IDs {
 	all = slices.Clone(all)

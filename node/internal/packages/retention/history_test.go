@@ -268,7 +268,7 @@ func (h *history) record(id catalog.PackageID, files []file) {
 	}
 	if !h.c.FSM.Raised() { // as the validator does
 		for i := range report.Files {
-			report.Files[i].SourceSearch = catalog.SourceSearch{}
+			report.Files[i] = report.Files[i].WithoutExtensions()
 		}
 	}
 	h.c.Apply(raftfsm.AddKeys{Package: id, Token: lists.Token, Reports: report.Files})

@@ -269,8 +269,7 @@ func (v *Validator) determineVerdict(ctx context.Context, p catalog.Package, tok
 	v.nameOrigins(p, files, report.Files)
 	if v.fsm.PredatesProtection(p.OpenedIndex) {
 		for i := range report.Files {
-			report.Files[i].IDs = catalog.WithoutSystems(report.Files[i].IDs)
-			report.Files[i].SourceSearch = catalog.SourceSearch{}
+			report.Files[i] = report.Files[i].WithoutExtensions()
 		}
 	}
 	if !v.fsm.Raised() {

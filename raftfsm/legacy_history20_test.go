@@ -54,3 +54,8 @@ func (r *recording) removeFromRelease() {
 	r.ok(raftfsm.PinPackage{Package: r.push(recordedPush{version: "13"})})
 	r.sweep(1000)
 }
+
+// nameStrippedBinary pushes a binary whose name is private only because it is a binary.
+func (r *recording) nameStrippedBinary() {
+	r.push(recordedPush{files: []keyed{{202, 5, symid.PEKey("stripped.dll", symid.CodeID{Timestamp: 9, ImageSize: 0x4000})}}, stripped: true})
+}

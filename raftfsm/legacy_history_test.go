@@ -64,6 +64,9 @@ func record(t testing.TB, level int) *recording {
 	r.storeOddPatterns()
 	r.removeFromRelease()
 	r.endStage("level-20")
+
+	r.nameStrippedBinary()
+	r.endStage("stripped")
 	r.check()
 	return r
 }
@@ -91,6 +94,7 @@ type recordedPush struct {
 	dir      string // a prefix of the files' paths
 	files    []keyed
 	findings []catalog.Finding // of the first file
+	stripped bool              // the files have no debug information
 }
 
 func (r *recording) push(p recordedPush) catalog.PackageID {
@@ -119,6 +123,9 @@ func (r *recording) push(p recordedPush) catalog.PackageID {
 		add.Files = append(add.Files, listing(fmt.Sprintf("%s%d/%s", p.dir, i, symid.BaseName(f.key.Name)), f.blob))
 		put.Receipts = append(put.Receipts, receipt(f.blob, node1, node2))
 		reports = append(reports, recordedReport(i, f))
+		if p.stripped {
+			reports[i].Quality = nil
+		}
 	}
 	r.ok(add)
 	r.ok(put)

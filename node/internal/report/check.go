@@ -365,9 +365,9 @@ func (in *inspection) disks(l *checklist) string {
 		switch d.Level {
 		case "", "ok":
 		case "no-ingest", "read-only":
-			l.add(api.CheckError, v.member.Name, do, "its disk is %s (%d bytes free), so it %s", fullness(d), d.Avail, diskOutage(d))
+			l.add(api.CheckError, v.member.Name, do, "its disk is %s (%s free), so it %s", fullness(d), render.Size(d.Avail), diskOutage(d))
 		default:
-			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s (%d bytes free)", fullness(d), d.Avail)
+			l.add(api.CheckWarning, v.member.Name, do, "its disk is %s (%s free)", fullness(d), render.Size(d.Avail))
 		}
 	}
 	return fmt.Sprintf("the fullest disk is %.0f%% full", 100*fullest)

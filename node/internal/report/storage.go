@@ -10,6 +10,7 @@ import (
 
 	"symkeep/internal/api"
 	"symkeep/internal/catalog"
+	"symkeep/internal/render"
 	"symkeep/internal/store/blobstore"
 	"symkeep/node/internal/cluster/members"
 )
@@ -57,8 +58,8 @@ func (s *storage) shortage() string {
 	if len(s.can) > 0 {
 		able = "only " + strings.Join(s.can, " and ")
 	}
-	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %d nodes, but %s can store them, because %s",
-		s.need, able, strings.Join(slices.Sorted(slices.Values(s.cannot)), ", and "))
+	return fmt.Sprintf("packages cannot be pushed: each file needs replicas on %s, but %s can store them, because %s",
+		render.Count(s.need, "node"), able, strings.Join(slices.Sorted(slices.Values(s.cannot)), ", and "))
 }
 
 // advice says what to do about a shortage.

@@ -208,7 +208,11 @@ func TestFullDisk(t *testing.T) {
 	wantError(t, "archive on a disk at no-ingest", err, catalog.ErrFull)
 	err = n.upload(id, breakpad(42, 1000))
 	wantError(t, "upload on a disk at no-ingest", err, catalog.ErrFull)
-	for _, want := range []string{"92 %", fmt.Sprint(total, " bytes"), "free up or add disk space", "symkeep package purge"} {
+	cause := fmt.Sprint(total, " bytes after writing") // from the blob store, until the leader has noticed the full disk
+	if err != nil && strings.Contains(err.Error(), "packages cannot be pushed") {
+		cause = "the disk on full is 94% full"
+	}
+	for _, want := range []string{cause, "free up or add disk space", "symkeep package purge"} {
 		if err == nil || !strings.Contains(errmsg.Line(err), want) {
 			t.Errorf("upload on a disk at no-ingest: %v does not say %q", err, want)
 		}

@@ -58,7 +58,8 @@ func pdbBuilds(module int) []*build {
 	}
 }
 
-var bestReaders = []catalog.Limit{nil, {"a"}, {"b"}, {"c"}, {"a", "b"}, {"b", "c"}}
+// bestReaders includes the scopes of all tokens in pushOne, because a pusher also reads its products.
+var bestReaders = []catalog.Limit{nil, {"a"}, {"b"}, {"c"}, {"a", "b"}, {"a", "c"}, {"b", "c"}}
 
 // A bestRun makes the same changes to a node and to the model.
 type bestRun struct {

@@ -315,7 +315,7 @@ func (e *expansion) pass(m container.Member, path string, head []byte) (*File, e
 	}
 	f := &File{Path: path, Size: n + int64(len(head)), SHA256: catalog.Digest(h.Sum(nil)), Ignored: true}
 	f.Identity.Kind, f.Identity.Class = catalog.KindUnknown, validate.ClassUnknown
-	f.Findings, err = validate.Findings(e.ctx, validate.File{Path: path, Size: int64(len(head)), Open: func() (validate.ReaderAtCloser, error) {
+	f.Findings, err = e.whyIgnored(validate.File{Path: path, Size: int64(len(head)), Open: func() (validate.ReaderAtCloser, error) {
 		return memory{bytes.NewReader(head)}, nil
 	}})
 	return f, err
@@ -365,10 +365,20 @@ func (f *File) classify() error {
 // ignore gives back the disk of a kept file.
 func (e *expansion) ignore(f *File) (*File, error) {
 	var err error
-	f.Findings, err = validate.Findings(e.ctx, f.subject())
+	f.Findings, err = e.whyIgnored(f.subject())
 	err = errors.Join(err, e.drop(*f))
 	f.Local, f.Ignored = "", true
 	return f, err
+}
+
+// OmitFindings makes Expand leave File.Findings empty, which saves much of the time and memory for archives with many ignored members.
+func (d *Dir) OmitFindings() { d.omitsFindings.Store(true) }
+
+func (e *expansion) whyIgnored(f validate.File) ([]catalog.Finding, error) {
+	if e.d.omitsFindings.Load() {
+		return nil, nil
+	}
+	return validate.Findings(e.ctx, f)
 }
 
 func (f *File) subject() validate.File {

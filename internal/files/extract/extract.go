@@ -39,6 +39,7 @@ type Dir struct {
 
 	shipped       bool        // see NewShipped
 	bundlesClosed atomic.Bool // see KeepBundlesClosed
+	omitsFindings atomic.Bool // see OmitFindings
 	readsRPM      atomic.Bool // see ReadRPMDatabases
 
 	surveyAfter int // tests lower it

@@ -98,7 +98,9 @@ func (g *Ingester) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 
 // newSpool returns a directory below tmp, which the blob store empties when the node starts.
 func (g *Ingester) newSpool() *extract.Dir {
-	return extract.New(filepath.Join(g.store.Dir(), "tmp"), g.store.Reserve)
+	dir := extract.New(filepath.Join(g.store.Dir(), "tmp"), g.store.Reserve)
+	dir.OmitFindings() // the response only says which members were ignored
+	return dir
 }
 
 // whileRenewing calls work, and renews the lease of an open package until work returns.

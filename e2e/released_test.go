@@ -249,7 +249,7 @@ func (c *releasedCluster) mayBeClosed(a released.Answer) bool {
 func (c *releasedCluster) checkAnswers(n *node, answers []released.Answer) {
 	c.t.Helper()
 	for _, a := range answers {
-		if a.Reader == "ci" { // this scoped token read all products then, as only an unscoped one does now
+		if a.Reader == "ci" && a.Result != released.NotFound { // this scoped token read all products' symbols then, as only an unscoped one does now
 			a.Reader = "operator"
 		}
 		got := c.download(n, c.data.Token(a.Reader), a.Path)

@@ -189,7 +189,7 @@ func awaitState(ctx context.Context, s *mgr.Service) (svc.State, error) {
 	return 0, ctx.Err()
 }
 
-// endOfLog returns the last line of the log, as the end of an error.
+// endOfLog returns the last message of the log, as the end of an error.
 func endOfLog() string {
 	home, _ := folder(windows.FOLDERID_ProgramData)
 	path := filepath.Join(home, logFile)
@@ -198,7 +198,11 @@ func endOfLog() string {
 		return ": see the Application and System logs in Event Viewer"
 	}
 	text := strings.TrimSpace(string(log))
-	return fmt.Sprintf(": %s ends with:\n%s", path, text[strings.LastIndexByte(text, '\n')+1:])
+	start := strings.LastIndexByte(text, '\n')
+	if start >= 0 && strings.HasPrefix(text[start:], "\nhint: ") { // it belongs to the error above it
+		start = strings.LastIndexByte(text[:start], '\n')
+	}
+	return fmt.Sprintf(": %s ends with:\n%s", path, text[start+1:])
 }
 
 func explain(err error) error {

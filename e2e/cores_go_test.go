@@ -54,7 +54,7 @@ func TestGoCores(t *testing.T) {
 			}
 			start := []string{buildGoCrasher(t, build.env, build.flags)}
 			n := newCluster(t, 1, nil).nodes[0]
-			mustPush(t, n.url(), "app", start[0], "/lib/x86_64-linux-gnu/libc.so.6")
+			mustPush(t, n.url(), "app", "--allow", "GEN-NOLINES", start[0], "/lib/x86_64-linux-gnu/libc.so.6")
 			if build.emulator != "" {
 				start = slices.Insert(start, 0, need(t, build.emulator))
 			}

@@ -194,7 +194,7 @@ func TestDotnetPublish(t *testing.T) {
 				t.Errorf("the kit pushed %s, want %s", got, tt.pushed)
 			}
 			if tt.build != "" { // make sure that the trimmer has kept the key, or this case would test nothing
-				both := s.run(bin, "check", "--json", "Library/bin/Release/net7.0/Library.dll", tt.name+"/Library.dll")
+				both := s.run(bin, "check", "--json", "--allow", "GEN-NOLINES", "Library/bin/Release/net7.0/Library.dll", tt.name+"/Library.dll")
 				if !strings.Contains(both, `"PE-PUBLISHED"`) {
 					t.Errorf("the two forms of the library are not recognized:\n%s", both)
 				}

@@ -40,7 +40,7 @@ func TestInstallers(t *testing.T) {
 		expect(t, 3, check+"--json @/other/"+name, `"other-build"`)
 	}
 	for _, name := range []string{"closed", "closed.tar"} {
-		expect(t, 3, check+"@/pushed/linux @/"+name, "could not be checked: it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
+		expect(t, 3, check+"@/pushed/linux @/"+name, "symkeep cannot open it, because it is an NSIS installer", "a script with an embedded archive", "an ext4 image",
 			"a cpio archive", "an ISO image", "a self-extracting archive", "the file is truncated", "is encrypted", "split.asar.unpacked, which is missing",
 			"the one it was built from")
 	}

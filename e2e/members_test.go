@@ -37,8 +37,8 @@ func TestMembership(t *testing.T) {
 	twin.logPath += "-twin"
 	twin.start()
 	eventually(t, "the refusal in the twin's log", func() error {
-		if !strings.Contains(twin.log(t), "is alive\" remedy=\"start the node with a different --name") {
-			return fmt.Errorf("log: %s", tail([]byte(twin.log(t)), 500))
+		if log := twin.log(t); !strings.Contains(log, "which is alive") || !strings.Contains(log, `remedy="start the node with a different --name`) {
+			return fmt.Errorf("log: %s", tail([]byte(log), 500))
 		}
 		return nil
 	})

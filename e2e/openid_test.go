@@ -64,7 +64,7 @@ func TestOpenIDProvider(t *testing.T) {
 		{"member of 601 groups", byGroup, "ann", true, ">ann@example.org</span>"},
 		{"no member", byGroup, "bob", false, "guests"},
 		{"verified address, and the scope groups is refused", byEmail, "ann", true, ">ann@example.org</span>"},
-		{"unverified address", byEmail, "bob", false, "your email address is not verified"},
+		{"unverified address", byEmail, "bob", false, "Your email address is not verified"},
 		{"own scope", byTeam, "ann", true, ">ann</span>"},
 		{"nested claim", byRole, "ann", true, ">ann</span>"},
 		{"own scope is refused", forbidden, "ann", false, "--login-scopes"},

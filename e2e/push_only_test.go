@@ -21,6 +21,12 @@ func TestPushOnly(t *testing.T) {
 	as(admin, 0, "push", "--product", "engine", "--version", "1", library)
 	id := string(lastResult(t, as(ci, 0, "push", "--json", "--product", "app", "--version", "1", "--sources", app)).Package)
 
+	refusedOnPage := func(action string) {
+		if got := (scopeRequest{path: "/ui/packages/" + id + action}).send(t, "POST", n, ci); !strings.HasPrefix(got, "403 ") {
+			t.Errorf("the web page's %s = %.300s, want 403", action, got)
+		}
+	}
+	refusedOnPage("/delete")
 	as(ci, 5, "package", "delete", id)
 	as(ci, 5, "package", "purge", "--product", "app", "--yes")
 	as(ci, 5, "symstore", "del", "/i", id, "/s", n.url())
@@ -36,11 +42,7 @@ func TestPushOnly(t *testing.T) {
 	if shown == nil {
 		t.Fatalf("the package's page has no form to unpin it: %.300s", page)
 	}
-	for _, action := range []string{"/delete", "/pin?shown=" + shown[1]} { // without the field pin, the second one unpins
-		if got := (scopeRequest{path: "/ui/packages/" + id + action}).send(t, "POST", n, ci); !strings.HasPrefix(got, "403 ") {
-			t.Errorf("the web page's %s = %.300s, want 403", action, got)
-		}
-	}
+	refusedOnPage("/pin?shown=" + shown[1]) // without the field pin, this unpins
 
 	requests := append(sourceRequests(dir, 1), scopeRequest{path: "/api/v1/packages/" + id + "/zip"})
 	for _, settings := range []string{"--sources token", "--sources open", "--debuggers token", "--api open"} {

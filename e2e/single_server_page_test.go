@@ -30,7 +30,7 @@ systemctl() {
 	exec setpriv --reuid symkeep --regid symkeep --clear-groups $(sed -n 's/^ExecStart=//p' "$repository/deploy/systemd/symkeep.service")) >>"$work/log" 2>&1 &
 	node=$!
 }
-on() { export HOME=$work/$1; cd; }
+on() { unset SYMKEEP_SERVER SYMKEEP_CA SYMKEEP_TOKEN_FILE; export HOME=$work/$1; cd; }
 `
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
@@ -69,14 +69,14 @@ func TestSingleServerPage(t *testing.T) {
 		`on server; symkeep bucket backup # instead of waiting for an hour
 kill -9 $node; wait $node || true; rm -rf /var/lib/symkeep/* ../desk/.cache; rm -r .config; cp ../desk/{cluster.key,ca.crt} .
 systemctl start symkeep; until grep -q 'symkeep backup restore /mnt/backup' "$work/log"; do kill -0 $node; sleep 0.1; done
-echo RESTORE` + "\n" + commandsIn(t, "backup.md", "Restore a single server") +
+echo RESTORE; echo RESTORE >&2` + "\n" + commandsIn(t, "backup.md", "Restore a single server") +
 		"symkeep bucket backup; symkeep retention show; on desk\n" + debug[strings.Index(debug, "symkeep debug"):]
 	repository, _ := filepath.Abs("..")
 	work := diskDir(t)
 	r := command(t, "unshare", "--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", script, "script", repository, bin, work)
 	before, after, _ := strings.Cut(r.stdout, "RESTORE")
 	const source = "int main(void) { return 0; }"
-	if strings.Contains(r.stdout+r.stderr, "check the spelling") {
+	if warnings, _, _ := strings.Cut(r.stderr, "RESTORE"); strings.Contains(before+warnings, "check the spelling") {
 		t.Errorf("the retention rule causes a warning:\n%s\n%s", r.stdout, r.stderr)
 	}
 	if r.code != 0 || !strings.Contains(before, source) || !strings.Contains(after, source) || !strings.Contains(after, "nightly") || strings.Contains(r.stdout, "not safe") {

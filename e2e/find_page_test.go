@@ -29,7 +29,7 @@ func TestFindPage(t *testing.T) {
 	build("libshop.so", "1")
 	build("old/libshop.so", "2")
 	shop := filepath.Join(e.dir, "shop")
-	e.run(t, "gcc", "-g", "-Wl,--build-id", "-o", shop, shop+".c", "-L"+e.dir, "-lshop", "-Wl,-rpath,"+e.dir)
+	e.run(t, "gcc", "-g", "-fdebug-prefix-map="+e.dir+"=/src/shop", "-Wl,--build-id", "-o", shop, shop+".c", "-L"+e.dir, "-lshop", "-Wl,-rpath,"+e.dir)
 	core := shop + ".core"
 	e.run(t, "gdb", "-batch", "-iex", "set debuginfod enabled off", "-ex", "run", "-ex", "generate-core-file "+core, shop)
 	e.push(t, 0, "shop", "shop")
@@ -51,7 +51,7 @@ func TestFindPage(t *testing.T) {
 		t.Errorf("the page has the advice %d times, want 1", count)
 	}
 	tab.look("crash-dump", evaluate[string](tab, "location.href"), "libshop.so", axeCore(t)) // the address alone leads to the result
-	tab.do("fit the manual", prefer("light"), chromedp.EmulateViewport(814, 416))
+	tab.do("fit the manual", prefer("light"), chromedp.EmulateViewport(814, 596))
 	evaluate[bool](tab, `document.querySelector("h1").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("crash-dump.png")
 	e.push(t, 0, "shop", "libshop.so")
@@ -79,7 +79,8 @@ func (e *explaining) testConnection(t *testing.T, tab tab) {
 	}
 	resp.Body.Close()
 	tab.do("the request arrives", chromedp.WaitVisible(`//*[@id="requests"]//tr[contains(., "not found") and contains(., "Microsoft-Symbol-Server/10") and contains(., "`+e.nodes[1].name+`")]`))
-	evaluate[bool](tab, `document.querySelector("#test").scrollIntoView(); true`)
+	tab.do("fit the manual", chromedp.EmulateViewport(1200, 260))
+	evaluate[bool](tab, `document.querySelector("#test").scrollIntoView(); scrollBy(0, -12); true`)
 	tab.take("connect-test.png")
 	tab.do("the page explains the miss", chromedp.Click("#requests td a"), chromedp.WaitVisible(`//strong[contains(., "none.pdb")]`))
 }

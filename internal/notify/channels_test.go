@@ -211,7 +211,13 @@ func TestChannelsAreApart(t *testing.T) {
 			return http.StatusBadGateway, ""
 		}
 	})
-	hangs := startWeb(t, func(*http.Request, int) (int, string) { <-release; return 0, "" })
+	hangs := startWeb(t, func(r *http.Request, _ int) (int, string) {
+		<-release
+		if r.Context().Err() != nil { // on a busy machine, the request may have timed out, and is then repeated
+			return http.StatusGatewayTimeout, ""
+		}
+		return 0, ""
+	})
 	works, mails := startWeb(t, nil), startServer(t, &server{})
 	const n = 40
 	o := ruled(n, hook("down", down.URL), hook("hangs", hangs.URL), hook("works", works.URL))

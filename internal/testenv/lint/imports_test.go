@@ -15,7 +15,7 @@ var layers = [][]string{
 	{"internal/render/remedy"},
 	{"internal/errmsg"},
 	{
-		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/freeport",
+		"docs", "internal/api/health", "internal/symid", "internal/sys", "internal/testenv/crawler", "internal/testenv/freeport",
 		"internal/testenv/fulltest", "internal/testenv/memnet",
 	},
 	{"internal/catalog", "internal/store/cab", "internal/symfile", "internal/testenv/locktest"},

@@ -20,7 +20,7 @@ func TestChart(t *testing.T) {
 		}
 	}
 	var b bytes.Buffer
-	if err := parseTemplates()["overview"].ExecuteTemplate(&b, "chart", c); err != nil {
+	if err := pageTemplates["overview"]().ExecuteTemplate(&b, "chart", c); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"Verdicts: 4,003 good, 2 failed, most on 2026-01-03", "<title>2026-01-01: 3 good, 1 failed</title>", "<span>6,000</span> <span>3,000</span> <span>0</span>", `class="series-failed"`, ">2026-01-03</span>"} {

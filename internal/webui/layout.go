@@ -103,31 +103,31 @@ var templateFuncs = template.FuncMap{
 	"releases": render.PinnedReleases,
 }
 
-// pageTemplates parses the templates only once, because tests start hundreds of nodes in one process.
-var pageTemplates = sync.OnceValue(parseTemplates)
+// sharedTemplates returns the layout, and the parts that several pages include.
+var sharedTemplates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(templateFiles, "templates/layout.html", "templates/table.html",
+		"templates/chart.html", "templates/guide.html", "templates/stacks.html", "templates/file_pickers.html", "templates/manual_results.html"))
+})
 
-// parseTemplates returns one template per page, which includes the layout.
-func parseTemplates() map[string]*template.Template {
-	shared := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(templateFiles, "templates/layout.html", "templates/table.html", "templates/chart.html", "templates/guide.html",
-		"templates/stacks.html", "templates/file_pickers.html", "templates/manual_results.html"))
+// pageTemplates has the template of each page, by name. Each has its own copy of the shared templates, so it is parsed at its first use.
+var pageTemplates = func() map[string]func() *template.Template {
 	files, err := templateFiles.ReadDir("templates")
 	if err != nil {
 		panic(err) // the directory is part of the binary
 	}
-	all := map[string]*template.Template{}
+	all := map[string]func() *template.Template{}
 	for _, f := range files {
-		if shared.Lookup(f.Name()) == nil {
-			t := template.Must(template.Must(shared.Clone()).ParseFS(templateFiles, path.Join("templates", f.Name())))
-			all[strings.TrimSuffix(f.Name(), ".html")] = t
-		}
+		all[strings.TrimSuffix(f.Name(), ".html")] = sync.OnceValue(func() *template.Template {
+			return template.Must(template.Must(sharedTemplates().Clone()).ParseFS(templateFiles, path.Join("templates", f.Name())))
+		})
 	}
 	return all
-}
+}()
 
 // render writes a page. If it returns an error, it has written nothing.
 func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p *Page) error {
-	t := u.templates[p.Template]
-	if t == nil {
+	parsed := pageTemplates[p.Template]
+	if parsed == nil {
 		return fmt.Errorf("page %q has no template", p.Template)
 	}
 	for _, table := range p.Tables {
@@ -141,7 +141,7 @@ func (u *UI) render(w http.ResponseWriter, r *http.Request, who api.Identity, p 
 	}
 	here := cmp.Or(p.Section, r.URL.Path)
 	var b bytes.Buffer
-	if err := t.Execute(&b, view{Page: p, Menu: newMenu(here, who), Address: r.URL.RequestURI(), Who: who, Query: r.FormValue("q")}); err != nil {
+	if err := parsed().Execute(&b, view{Page: p, Menu: newMenu(here, who), Address: r.URL.RequestURI(), Who: who, Query: r.FormValue("q")}); err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"html/template"
 	"log/slog"
 	"net/http"
 	"path"
@@ -28,8 +27,7 @@ type UI struct {
 	sessions  Sessions
 	signIn    *oidc.SignIn // nil if visitors can log in only with a token
 	mux       router
-	templates map[string]*template.Template // by the name of the page
-	nodesTime time.Duration                 // see the constant; tests change it
+	nodesTime time.Duration // see the constant; tests change it
 
 	lastCluster  slowAnswer[api.ClusterStatus]
 	lastCopies   slowAnswer[api.RunningCopies]
@@ -43,7 +41,7 @@ type UI struct {
 // New returns the web interface of a node. client must send requests with the login of the visitor in their
 // context. signIn may be nil.
 func New(client *api.Client, log *slog.Logger, sessions Sessions, signIn *oidc.SignIn) *UI {
-	u := &UI{api: client, log: log, sessions: sessions, signIn: signIn, templates: pageTemplates(), nodesTime: nodesTime}
+	u := &UI{api: client, log: log, sessions: sessions, signIn: signIn, nodesTime: nodesTime}
 	u.mux.HandleFunc("GET /ui/static/{name}", serveStatic)
 	u.mux.HandleFunc("GET "+manualPath+"{name...}", u.showManual)
 	u.mux.HandleFunc("GET /ui/login", u.showLogin)

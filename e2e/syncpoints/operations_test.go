@@ -21,17 +21,17 @@ type operation struct {
 	name string
 	run  func(*trial)
 
-	sampled  bool // the quick test may choose it
-	parallel int  // trials at a time, if its nodes wait so much that the default would leave the CPUs idle
+	sampled bool // the quick test may choose it
+	waits   bool // its nodes mostly wait for a timer, so it runs beside the following operations
 }
 
 var operations = []operation{
+	{name: "first-start-of-three", run: firstStartOfThree, waits: true},
+	{name: "snapshot", run: takeSnapshot, waits: true},
 	{name: "first-start", run: firstStart, sampled: true},
-	{name: "first-start-of-three", run: firstStartOfThree, parallel: 24},
 	{name: "push", run: push, sampled: true},
 	{name: "push-batch", run: pushBatch},
 	{name: "purge", run: purge, sampled: true},
-	{name: "snapshot", run: takeSnapshot, parallel: 16},
 	{name: "snapshot-from-leader", run: receiveSnapshot, sampled: true},
 	{name: "backup", run: saveBackup, sampled: true},
 	{name: "restore", run: restoreBackup, sampled: true},

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -27,7 +28,7 @@ var binary = os.Getenv("SYMKEEP_BIN")
 
 const (
 	sampledOperations = 2
-	defaultParallel   = 8 // trials mostly wait for elections
+	parallelTrials    = 8 // of each operation: trials mostly wait for elections, but their idle nodes use CPU time too
 )
 
 func TestSyncPoints(t *testing.T) {
@@ -43,8 +44,10 @@ func TestSyncPoints(t *testing.T) {
 	if !fulltest.Enabled {
 		chosen = sample(random, slices.DeleteFunc(slices.Clone(operations), func(op operation) bool { return !op.sampled }), sampledOperations)
 	}
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
 	for _, op := range chosen {
-		t.Run(op.name, func(t *testing.T) {
+		test := func(t *testing.T) {
 			var all []interruption
 			for _, p := range findPoints(t, op) {
 				for _, f := range faults {
@@ -55,7 +58,12 @@ func TestSyncPoints(t *testing.T) {
 				all = sample(random, all, 2)
 			}
 			interruptEach(t, op, all)
-		})
+		}
+		if op.waits {
+			waiting.Go(func() { t.Run(op.name, test) })
+		} else {
+			t.Run(op.name, test)
+		}
 	}
 }
 
@@ -88,7 +96,7 @@ func findPoints(t *testing.T, op operation) []point {
 func interruptEach(t *testing.T, op operation, all []interruption) {
 	var tried, reached atomic.Int64
 	var trials errgroup.Group
-	trials.SetLimit(cmp.Or(op.parallel, defaultParallel))
+	trials.SetLimit(parallelTrials)
 	for _, in := range all {
 		trials.Go(func() error {
 			t.Run(in.point.String()+"/"+in.fault.name, func(t *testing.T) {

@@ -102,7 +102,7 @@ func (p *process) tail() []byte { return p.output.Bytes()[max(0, p.output.Len()-
 // await restarts the nodes that have exited, until check returns nil.
 func (tr *trial) await(check func() error) {
 	tr.t.Helper()
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+	for began := time.Now(); ; time.Sleep(pollInterval(time.Since(began))) {
 		for _, n := range tr.nodes {
 			n.supervise()
 		}
@@ -114,6 +114,11 @@ func (tr *trial) await(check func() error) {
 			tr.t.Fatalf("after %s: %v", *patience, err)
 		}
 	}
+}
+
+// pollInterval grows with a wait, so that waiting trials leave the CPUs to the others.
+func pollInterval(waited time.Duration) time.Duration {
+	return min(max(waited/10, 50*time.Millisecond), 500*time.Millisecond)
 }
 
 // run repeats a command until it succeeds.

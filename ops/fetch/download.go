@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"net/http"
 	"os"
@@ -146,15 +145,10 @@ func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
 	if err != nil {
 		return err
 	}
-	var streamed hash.Hash
-	if from == 0 { // hashing overlaps with the wait for the network
-		streamed = sha256.New()
-		body = io.TeeReader(body, streamed)
-	}
 	err = d.fill(from, body)
 	canResume := err != nil && !want.IsZero()
 	if err == nil {
-		err = d.verify(resp, want, streamed)
+		err = d.verify(resp, want)
 	}
 	if err != nil && !canResume {
 		d.size = 0
@@ -168,11 +162,11 @@ func (d *transfer) saveResponse(resp *http.Response, body io.Reader) error {
 var errNotSymbols = errmsg.Errorf(catalog.ErrUnavailable, "the response is not a symbol file and may have come from a proxy")
 
 // verify checks a finished download against the expected digest or, if there is none, checks its file type. This rejects content
-// such as a proxy's login page, which later runs would never replace. streamed has hashed the whole file, or is nil.
-func (d *transfer) verify(resp *http.Response, want catalog.Digest, streamed hash.Hash) error {
+// such as a proxy's login page, which later runs would never replace.
+func (d *transfer) verify(resp *http.Response, want catalog.Digest) error {
 	switch {
 	case !want.IsZero():
-		got, err := d.sum(streamed)
+		got, err := digestOf(io.NewSectionReader(d.File, 0, d.size))
 		if err == nil && got != want {
 			err = api.BrokenDownload(fmt.Errorf("SHA-256 is %s, expected %s", got, want))
 		}
@@ -189,14 +183,6 @@ func (d *transfer) verify(resp *http.Response, want catalog.Digest, streamed has
 	return err
 }
 
-// sum returns the SHA-256 of the part, from streamed unless that is nil.
-func (p *part) sum(streamed hash.Hash) (catalog.Digest, error) {
-	if streamed != nil {
-		return catalog.Digest(streamed.Sum(nil)), nil
-	}
-	return digestOf(io.NewSectionReader(p.File, 0, p.size))
-}
-
 func digestOf(r io.Reader) (catalog.Digest, error) {
 	h := sha256.New()
 	_, err := copybuf.Copy(h, r)
@@ -209,18 +195,17 @@ type part struct {
 	size int64    // number of valid bytes
 	lock *os.File // a separate file, because Windows cannot rename an open file
 
-	create func() (*os.File, error) // creates File when the first data arrives, if it is nil until then
-
 	published bool // it has been renamed
 }
 
-// openPart opens the partial download of a target. Source files are small and many, and the server often lacks them. So they get no
-// lock file, their file is only created for a response, and a later run does not resume them.
+// openPart opens the partial download of a target. Source files are small and many, so they get no lock file, and a later run does
+// not resume them.
 func (f *folder) openPart(t target) (*part, error) {
 	if !t.isSource {
 		return f.openPartialFile(t.at)
 	}
-	return &part{create: f.createPartial}, nil
+	file, err := f.createPartial()
+	return &part{File: file}, err
 }
 
 // openPartialFile locks and opens the partial download for a destination path. If another process holds the lock, it uses a new
@@ -248,12 +233,7 @@ func (f *folder) openPartialFile(at string) (*part, error) {
 }
 
 // fill truncates the file at the offset from, and appends the contents of r.
-func (p *part) fill(from int64, r io.Reader) (err error) {
-	if p.File == nil {
-		if p.File, err = p.create(); err != nil {
-			return err
-		}
-	}
+func (p *part) fill(from int64, r io.Reader) error {
 	if err := p.Truncate(from); err != nil {
 		return err
 	}
@@ -264,9 +244,6 @@ func (p *part) fill(from int64, r io.Reader) (err error) {
 
 // close closes and unlocks the file, and deletes it unless a later run can resume it.
 func (p *part) close() {
-	if p.File == nil {
-		return
-	}
 	p.Close()
 	canResume := p.size > 0 && p.lock != nil
 	if !p.published && !canResume {

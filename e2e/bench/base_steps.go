@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 )
 
+// elfutilsHeaders get a large file in the form in which the node stores it.
+const elfutilsHeaders = "User-Agent: elfutils/0.188\r\nAccept-Encoding: deflate, gzip, br, zstd\r\n"
+
 // A step is a fixed amount of work that a user waits for. It uses only commands and routes, so that older builds can run it.
 type step struct {
 	work string
@@ -60,9 +63,9 @@ func prepareSteps(ctx context.Context, cfg config) ([]sequence, error) {
 		},
 		{{"10,000 misses", requesting(requests{count: 10_000, paths: missingPaths(1024), status: http.StatusNotFound})}},
 		{{"10,000 downloads of 16 KiB", requesting(requests{count: 10_000, paths: debuginfoPaths(small...), status: http.StatusOK})}},
-		{{"40 downloads of a file of 24 MiB, with gzip",
-			requesting(requests{count: 40, paths: debuginfoPaths(large), header: "Accept-Encoding: gzip\r\n", status: http.StatusOK})}},
-		{{"first download of that file without gzip, for which the node unpacks it", download}},
+		{{"40 compressed downloads of a file of 24 MiB",
+			requesting(requests{count: 40, paths: debuginfoPaths(large), header: elfutilsHeaders, status: http.StatusOK})}},
+		{{"first uncompressed download of that file, for which the node unpacks it", download}},
 	}, nil
 }
 

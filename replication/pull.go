@@ -70,7 +70,7 @@ func (f *flight) hurry() {
 func (r *Replicator) pull(ctx context.Context, w Wanted, sources []catalog.NodeID, why purpose) (blobstore.Entry, error) {
 	key := flightKey{w.Digest, w.Packed.SHA256, slices.Contains(sources, theBucket)}
 	if r.isSuspect(w.Digest) { // storing would keep the copy that is here
-		if err := r.examine(ctx, w.Digest); err != nil {
+		if err := r.Examine(ctx, w.Digest); err != nil {
 			return blobstore.Entry{}, err
 		}
 	}

@@ -339,7 +339,7 @@ func (r *Replicator) act(ctx context.Context, a action, d catalog.Digest, row *c
 	case disown, offload:
 		return &fact{digest: d}, nil
 	case examine:
-		return nil, r.examine(ctx, d)
+		return nil, r.Examine(ctx, d)
 	case surplus:
 		if err := r.keepersShow(ctx, *row); err != nil {
 			return nil, err
@@ -407,25 +407,22 @@ func (r *Replicator) vouch(ctx context.Context, row catalog.Blob, local blobstor
 // trust examines the local copy unless it was verified lately.
 func (r *Replicator) trust(ctx context.Context, local blobstore.Entry) error {
 	if age := r.cfg.Now().Sub(local.VerifiedAt); age > verifiedLately || age < -verifiedLately {
-		return r.examine(ctx, local.Digest)
+		return r.Examine(ctx, local.Digest)
 	}
 	return nil
 }
 
-// examine verifies the local copy and takes a damaged one out of service. One that
+// Examine verifies the local copy and takes a damaged one out of service. One that
 // the disk does not give back is an error, so that the next one is not written to
 // that disk at once; and it is not used before it has been read.
-func (r *Replicator) examine(ctx context.Context, d catalog.Digest) error {
-	_, err := r.store.Verify(ctx, d)
-	unread := errors.Is(err, syscall.EIO)
-	if isDamage(err) {
-		cause := err
-		if err = r.store.Quarantine(d, cause.Error()); err == nil {
-			r.damaged.Add(1)
-			r.cfg.Damaged(d, cause.Error())
-			if unread {
-				err = fmt.Errorf("a replica cannot be read from the disk: %w", cause)
-			}
+func (r *Replicator) Examine(ctx context.Context, d catalog.Digest) error {
+	damage, err := r.store.Examine(ctx, d, isDamage)
+	unread := errors.Is(damage, syscall.EIO)
+	if damage != nil && err == nil {
+		r.damaged.Add(1)
+		r.cfg.Damaged(d, damage.Error())
+		if unread {
+			err = fmt.Errorf("a replica cannot be read from the disk: %w", damage)
 		}
 	}
 	r.mu.Lock()

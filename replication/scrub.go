@@ -146,7 +146,7 @@ func (r *Replicator) scrub(ctx context.Context) error {
 
 // scrubOne verifies a copy and, if it had to go, has a sound one brought here.
 func (r *Replicator) scrubOne(ctx context.Context, e blobstore.Entry) {
-	err := r.examine(ctx, e.Digest)
+	err := r.Examine(ctx, e.Digest)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, catalog.ErrNotFound) {
 		r.log.Warn("could not verify replica", "blob", e.Digest, "err", err)
 	}

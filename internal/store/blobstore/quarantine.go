@@ -31,6 +31,29 @@ func (s *Store) quarantine(d catalog.Digest, reason string) error {
 	return err
 }
 
+// Examine verifies a blob, and quarantines it if isDamage accepts the error, which it then returns as damage. If the file is replaced
+// while it is read, for example by a repair, the new one is verified instead.
+func (s *Store) Examine(ctx context.Context, d catalog.Digest, isDamage func(error) bool) (damage, err error) {
+	for {
+		before, _ := os.Lstat(s.Path(d)) // Verify reports the error
+		if _, damage = s.Verify(ctx, d); !isDamage(damage) {
+			return nil, damage
+		}
+		if replaced, err := s.quarantineUnlessReplaced(d, before, damage.Error()); !replaced {
+			return damage, err
+		}
+	}
+}
+
+// quarantineUnlessReplaced quarantines a blob if its file is still the one that before describes. That is nil if the disk gave no answer.
+func (s *Store) quarantineUnlessReplaced(d catalog.Digest, before fs.FileInfo, reason string) (replaced bool, err error) {
+	defer s.locks.lock(d)()
+	if now, err := os.Lstat(s.Path(d)); err == nil && (before == nil || !SameFile(before, now)) {
+		return true, nil
+	}
+	return false, s.quarantine(d, reason)
+}
+
 // QuarantineIf is Quarantine of a blob that is not damaged, if check, called under the
 // digest's lock as by RemoveIf, agrees.
 func (s *Store) QuarantineIf(d catalog.Digest, reason string, check func() (bool, error)) (bool, error) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -110,15 +111,17 @@ func TestPackedBlob(t *testing.T) {
 		_, _, err = n.c.Blob(t.Context(), catalog.Digest{1})
 		wantError(t, "blob that nobody has", err, catalog.ErrNotFound)
 		spoil(t, n.blobs.Path(f.digest()))
-		_, err = read()
-		wantError(t, "blob whose only copy is damaged", err, catalog.ErrUnavailable)
+		if _, err = read(); !errors.Is(err, api.ErrLost) { // which it is once the catalog knows of the damage
+			wantError(t, "blob whose only copy is damaged", err, catalog.ErrUnavailable)
+		}
 		if err := n.c.RepairBlob(t.Context(), f.digest(), bytes.NewReader(b), int64(len(b))); err != nil {
 			t.Fatal(err)
 		}
 		n.serves(f)
-		if states, err := n.c.BlobStates(t.Context(), []catalog.Digest{f.digest()}); err != nil || len(states[0].Holders) != 1 {
-			t.Errorf("BlobStates = %+v, %v, want one holder", states, err)
-		}
+		eventually(t, 5*time.Second, func() bool { // the loss may be recorded after the repair
+			states, err := n.c.BlobStates(t.Context(), []catalog.Digest{f.digest()})
+			return err == nil && len(states[0].Holders) == 1
+		}, func() string { return "BlobStates lists no holder" })
 		var many []catalog.Digest
 		for range api.MaxHave + 1 {
 			many = append(many, f.digest())

@@ -53,6 +53,9 @@ func (s *Service) Repair(ctx context.Context, d catalog.Digest, packed io.Reader
 		return errmsg.New(catalog.ErrConflict, remedy.Say("remove the dead members that had them, and try again"),
 			"blob %s: the file is compressed differently from the replicas that the catalog lists", d)
 	}
+	if err := s.Replicator.Examine(ctx, d); err != nil { // Replace would keep a damaged replica of the same form
+		return err
+	}
 	stored, err := file.Replace(info)
 	if err != nil {
 		return err

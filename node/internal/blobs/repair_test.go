@@ -1,6 +1,7 @@
 package blobs_test
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -46,6 +47,22 @@ func TestRepairBlob(t *testing.T) {
 		m.Serves(lost)
 		m.BackUp()
 		m.Restores(1, false)
+	})
+}
+
+// The node has not noticed the damage yet, so it still lists a replica in the form that the repair brings.
+func TestRepairReplacesDamagedReplica(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		m, f := machinetest.Start(t), machinetest.NewFile(1, 300)
+		m.Push("first", f)
+		packed, err := os.ReadFile(m.Store.Path(f.Digest))
+		m.Check(err)
+		m.Check(os.WriteFile(m.Store.Path(f.Digest), make([]byte, len(packed)), 0o600))
+		m.Check(m.Blobs.Repair(t.Context(), f.Digest, bytes.NewReader(packed), int64(len(packed))))
+		if _, err := m.Store.Verify(t.Context(), f.Digest); err != nil {
+			t.Fatalf("replica after the repair: %v", err)
+		}
+		m.Serves(f)
 	})
 }
 

@@ -35,11 +35,11 @@ import (
 
 const (
 	rowPoll        = 5 * time.Second
-	rowPollStart   = time.Second      // while the rows are unconfirmed
-	longestRowPoll = 5 * time.Minute  // while too few members have the newest digest
-	digestEvery    = time.Hour        // how often the leader requests a digest
-	digestRetry    = 20 * time.Second // between two requests of one node; doubled each time, because members skip a request while they compute
-	handOverAfter  = 3 * time.Second  // then a leader with unconfirmed rows hands over leadership
+	rowPollStart   = 200 * time.Millisecond // while the rows are unconfirmed, which delays clients
+	longestRowPoll = 5 * time.Minute        // while too few members have the newest digest
+	digestEvery    = time.Hour              // how often the leader requests a digest
+	digestRetry    = 20 * time.Second       // between two requests of one node; doubled each time, because members skip a request while they compute
+	handOverAfter  = 3 * time.Second        // then a leader with unconfirmed rows hands over leadership
 	handOverRetry  = 10 * time.Second
 	undecidedLimit = 2 * time.Minute // if members have different rows for this long and no majority agrees, the node raises an alarm
 	unconfirmedFor = 2 * time.Minute // after that a node decides without a comparison

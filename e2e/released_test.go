@@ -207,10 +207,25 @@ func (c *releasedCluster) waitLevel(n *node, want int) {
 	})
 }
 
+// waitReachesAll waits until a node knows the new addresses of the others, because only one node has each file from an upstream.
+func (c *releasedCluster) waitReachesAll(n *node) {
+	c.t.Helper()
+	eventually(c.t, n.name+" reaches all members", func() error {
+		st, err := query[api.ClusterStatus](c.t, n, "cluster", "status")
+		for _, member := range st.Nodes {
+			if !member.Running() {
+				return fmt.Errorf("%s is %s", member.Name, member.State)
+			}
+		}
+		return err
+	})
+}
+
 func (c *releasedCluster) verify(level int, members ...*node) {
 	c.t.Helper()
 	for _, n := range members {
 		c.waitLevel(n, level)
+		c.waitReachesAll(n)
 	}
 	for _, n := range members {
 		c.checkAnswers(n, c.data.Answers())

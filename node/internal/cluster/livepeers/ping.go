@@ -128,7 +128,7 @@ func (v *View) ping(ctx context.Context, cfg Config, m catalog.Member) {
 	request := v.report()
 	v.mu.Unlock()
 
-	begun := time.Now()
+	begun, addr := time.Now(), v.gossipedAddr(m.ID)
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	response, err := cfg.Ping(limited, v.members.AddrOf(m), request)
@@ -141,7 +141,7 @@ func (v *View) ping(ctx context.Context, cfg Config, m catalog.Member) {
 		err = fmt.Errorf("node %s responded instead", response.Node)
 	}
 	isRunning := err != nil && cfg.Gossips(m.ID)
-	v.recordPing(m.ID, begun, response, err, isRunning)
+	v.recordPing(m.ID, addr, begun, response, err, isRunning)
 
 	switch after := v.link(m.ID); {
 	case after.isSuspect() && !before.isSuspect():
@@ -151,7 +151,7 @@ func (v *View) ping(ctx context.Context, cfg Config, m catalog.Member) {
 	}
 }
 
-func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.Ping, err error, isRunning bool) {
+func (v *View) recordPing(id catalog.NodeID, addr string, begun time.Time, response peerapi.Ping, err error, isRunning bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	l := v.links[id]
@@ -168,6 +168,7 @@ func (v *View) recordPing(id catalog.NodeID, begun time.Time, response peerapi.P
 		l.failing = begun
 	}
 	l.failures++
+	l.failedAt = addr
 	l.outlivedFailure = l.outlivedFailure || isRunning
 	l.unreachable, l.syncTime = nil, 0
 }

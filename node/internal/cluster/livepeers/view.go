@@ -57,6 +57,7 @@ type link struct {
 	doubted  bool      // something since then suggests a problem
 	failures int       // pings in a row
 	failing  time.Time // when the first of them began
+	failedAt string    // the peer address that gossip showed when the last of them began
 
 	outlivedFailure bool // it has responded to gossip since then; gossip needs seconds to report a killed member
 
@@ -83,7 +84,8 @@ func (v *View) Works(id catalog.NodeID) bool {
 		return true
 	}
 	l := v.link(id)
-	return v.members.Alive(id) && !l.isSuspect() && !v.isCutOffFrom(l) && !v.announces(id, gossip.Isolated)
+	fails := l.isSuspect() && l.failedAt == v.gossipedAddr(id) // a member that has moved since then may work at its new address
+	return v.members.Alive(id) && !fails && !v.isCutOffFrom(l) && !v.announces(id, gossip.Isolated)
 }
 
 // Lost reports whether this node has been unable to reach a member's peer port for longer than overload or an election explains.
@@ -189,6 +191,12 @@ func (v *View) isCutOffFrom(l *link) bool {
 func (v *View) announces(id catalog.NodeID, flag gossip.Flags) bool {
 	p, seen := v.members.Gossip(id)
 	return seen && p.Flags&flag != 0 && v.members.Alive(id)
+}
+
+// gossipedAddr returns the peer address that gossip shows for a member. It is empty until gossip has seen the member.
+func (v *View) gossipedAddr(id catalog.NodeID) string {
+	p, _ := v.members.Gossip(id)
+	return p.PeerAddr
 }
 
 // report returns this node's observations. The caller holds v.mu.

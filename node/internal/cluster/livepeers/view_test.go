@@ -28,9 +28,13 @@ type path func(from, to catalog.NodeID) (arrives, returns bool)
 func allWell(_, _ catalog.NodeID) (arrives, returns bool) { return true, true }
 
 type members struct {
-	self catalog.NodeID
-	all  []catalog.NodeID
+	self    catalog.NodeID
+	all     []catalog.NodeID
+	started time.Time
 }
+
+// movesAfter is when gossip begins to show the member "moving" at a new address.
+const movesAfter = 20 * time.Second
 
 func (m members) Others() (others []catalog.Member) {
 	for _, id := range m.all {
@@ -43,7 +47,10 @@ func (m members) Others() (others []catalog.Member) {
 func (members) Alive(catalog.NodeID) bool      { return true }
 func (members) AddrOf(m catalog.Member) string { return string(m.ID) }
 
-func (members) Gossip(id catalog.NodeID) (p gossip.Peer, seen bool) {
+func (m members) Gossip(id catalog.NodeID) (p gossip.Peer, seen bool) {
+	if id == "moving" && time.Since(m.started) >= movesAfter {
+		p.PeerAddr = "new"
+	}
 	if strings.HasPrefix(string(id), "connected") {
 		p.Flags = gossip.Connected
 	}
@@ -54,7 +61,7 @@ func (members) Gossip(id catalog.NodeID) (p gossip.Peer, seen bool) {
 func start(t *testing.T, route path, voters ...catalog.NodeID) cluster {
 	c := cluster{voters, map[catalog.NodeID]*livepeers.View{}}
 	for _, id := range voters {
-		c.views[id] = livepeers.New(id, members{id, voters})
+		c.views[id] = livepeers.New(id, members{id, voters, time.Now()})
 	}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -136,6 +143,25 @@ func TestKilledVotersIsolateNobody(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestMovedMemberIsNotSuspect covers a restart at another address. A node that avoided the member would miss the files in its cache.
+func TestMovedMemberIsNotSuspect(t *testing.T) {
+	memnet.Simulate(t, func(t *testing.T) {
+		view := start(t, func(_, _ catalog.NodeID) (bool, bool) { return false, false }, "a", "moving").views["a"]
+		time.Sleep(movesAfter - time.Millisecond)
+		if view.Works("moving") {
+			t.Error("the member works, although it does not respond at its old address")
+		}
+		time.Sleep(time.Millisecond)
+		if !view.Works("moving") {
+			t.Error("the member does not work, although no ping has failed at its new address")
+		}
+		time.Sleep(15 * time.Second)
+		if view.Works("moving") {
+			t.Error("the member works, although it does not respond at its new address either")
+		}
+	})
 }
 
 // compareDisks has the members compare their disks for some time, and reports whether the first one lags in the end.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -65,7 +66,7 @@ func (tr *trial) start(isVictim bool, args ...string) *process {
 	if isVictim {
 		syncfault.Run(tr.t, tr.injector.decide, func() { err = p.cmd.Start() })
 	} else {
-		err = p.cmd.Start()
+		err = p.startOnOwnThread()
 	}
 	if err != nil {
 		tr.t.Fatal(err)
@@ -81,6 +82,22 @@ func (tr *trial) start(isVictim bool, args ...string) *process {
 		}
 	})
 	return p
+}
+
+// startOnOwnThread reserves a thread until the process ends. Otherwise syncfault.Run could take that thread and end it, which would
+// send the process its Pdeathsig.
+func (p *process) startOnOwnThread() error {
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := p.cmd.Start()
+		started <- err
+		if err == nil {
+			<-p.ended
+		}
+	}()
+	return <-started
 }
 
 func (p *process) hasEnded() bool {

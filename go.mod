@@ -15,8 +15,8 @@ require (
 	github.com/anchore/go-lzo v0.1.1
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/bodgit/sevenzip v1.6.14 // 1.7 needs an untagged go4.org, which the module proxy refuses
-	github.com/chromedp/cdproto v0.162.10
-	github.com/chromedp/chromedp v0.25.2
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
 	github.com/coreos/go-oidc/v3 v3.22.0
 	github.com/getkin/kin-openapi v0.154.0
 	github.com/google/jsonschema-go v0.4.4
@@ -129,5 +129,4 @@ require (
 	modernc.org/libc v1.80.1 // indirect; must be the version that modernc.org/sqlite requires
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.13.2 // indirect
-	pault.ag/go/topsort v0.1.1 // indirect
 )
